@@ -45,8 +45,9 @@ Without --mode, hb never makes a file more readable than your local FILE or the
 file that it replaces. So a file of mode 600 stays private, even if your FILE
 has mode 644. The owner may write to the result if your FILE allows that, and
 the group and others may if both versions do. If either version is executable,
-so is the result. A new file gets the permissions of your FILE. hb tells you if
-the permissions have changed, and it never sets the setuid or setgid bit.
+so is the result. If the member has no such file yet, the copy gets the
+permissions of your local FILE. hb tells you if the permissions have changed,
+and it never sets the setuid or setgid bit.
 
 hb does not copy the ACL of your FILE, and drops each permission that would give
 somebody more than that ACL does. So a file of mode 600 that an ACL opens to one
@@ -77,7 +78,7 @@ Examples:
 		}, []cli.Flag{
 			&cli.StringFlag{Name: "to", Usage: "the absolute `PATH` of a file or of an existing directory"},
 			&cli.StringFlag{Name: "owner", Usage: "make `USER[:GROUP]` the owner"},
-			&cli.StringFlag{Name: "mode", Usage: "set the permissions `MODE`, like 600 (default: those of your FILE, limited by those of the old file)"},
+			&cli.StringFlag{Name: "mode", Usage: "set the permissions `MODE`, like 600 (default: those of your local FILE, but never more readable than the file that it replaces)"},
 			&cli.BoolFlag{Name: "backup", Usage: "keep the file that is replaced, as NAME~"},
 			&cli.StringFlag{Name: "on", Usage: "copy only to `NODE` (a name, an ID, or @leader), or to a selection like web[1-3],db or 'web*,!web2'"},
 			&cli.StringFlag{Name: "pool", Usage: "copy to the workers of `POOL`, not to members"},

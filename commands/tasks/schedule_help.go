@@ -142,8 +142,8 @@ LISTS
 With --each FILE, every run of the schedule is a list (see hb help run). hb
 reads FILE when you add the schedule, and the cluster keeps its lines. If each
 run needs different lines, schedule a command that pipes them to hb submit, as
-in the second example. If you are root, that command runs as the user hb, who by
-default has no right to submit tasks. To grant the right, write
+in the second example. If root adds such a schedule, its command runs as the
+user hb, who by default has no right to submit tasks. To grant the right, write
 submit = ["*", "hb"] under [socket] in hb.toml.
 
     hb schedule add hosts @daily --each hosts.txt -- ping -c 1 {}

@@ -103,8 +103,8 @@ func ownNode(c *call.Call) (*api.Status, error) {
 	return call.Ask(c, cl.LocalStatus)
 }
 
-// scheduleNames returns the names of the cluster's schedules. It returns nil if no node answers,
-// because an import needs none.
+// scheduleNames returns the names of the cluster's schedules. If no node answers, it returns nil,
+// because an import must also work without a node.
 func scheduleNames(c *call.Call) (names []string) {
 	cl, err := c.Client()
 	if err != nil {

@@ -100,7 +100,8 @@ keys owners_only and output under [socket].
 
 Every reader sees a job's command. So if a line has an assignment, as in
 PGPASSWORD=WORD pg_dump, hb moves the value into a variable, and writes
-PGPASSWORD="$CRON_VALUE_1" pg_dump. It does the same after env, export and sudo.
+PGPASSWORD="$CRON_VALUE_1" pg_dump. hb also moves the values of assignments
+that follow the words env, export and sudo.
 A value stays in the command if the shell expands a part of it, or if the
 assignment is inside a quoted command, as with sh -c. It also stays if it has
 the quotes $'...'. hb warns if the name of such a variable suggests a secret.
@@ -124,8 +125,8 @@ If the job has a user, the name begins with that user. If two crontabs contain
 the same line for the same machines, both imports give it the same name, so you
 get only one schedule. You may change the names before you apply the file.
 
-An assignment in front of the program never becomes part of the name. Nor does
-the checksum cover a password in an assignment. That is the password in a URL,
+An assignment in front of the program never becomes part of the name. hb also
+leaves passwords out when it computes the checksum: the password in a URL,
 or the value of a variable like PGPASSWORD, MYSQL_PWD or DB_PASS. So if you
 change a password and import the crontab again, the job keeps its name, and
 replaces its schedule. Lines of one crontab that differ only in a password get

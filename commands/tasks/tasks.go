@@ -115,8 +115,9 @@ Examples:
 }
 
 const nameHelp = `Instead of an ID you can give the name of a schedule, which stands for its last
-run, or a name of your own tasks, which stands for the last of them. If a name is
-both, your own schedule comes first, and another user's schedule last.
+run, or a name of your own tasks, which stands for the last of them. If a name has
+several meanings, hb looks first for a schedule of yours, then for a task of
+yours, and then for a schedule of another user.
 Administrators share their schedules. A name means another user's task only if
 hb.toml has owners_only = false, and you have no task with that name.`
 

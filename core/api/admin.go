@@ -99,8 +99,8 @@ type Caller struct {
 	OwnersOnly bool `json:"owners_only,omitempty"`
 }
 
-// Users returns the users whose tasks are the caller's own: User, and Submitter if that is another user.
-// Root also has those of the user hb, because its own tasks submit under that name.
+// Users returns the users whose tasks count as the caller's own. These are c.User and, if it is set,
+// c.Submitter. For root they are root and hb, because root's tasks submit further tasks as the user hb.
 func (c *Caller) Users() []string {
 	if c.User == "root" {
 		return []string{"root", "hb"}

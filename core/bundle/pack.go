@@ -32,7 +32,7 @@ type Item struct {
 	// Checkout leaves out what git does not keep, so that every checkout of the same gives
 	// the same bytes: times, and all of modes but whether a file can be run.
 	Checkout bool
-	// Withheld are permission bits that nothing of the item has when it arrives.
+	// Withheld are the permission bits to clear in the mode of each packed file.
 	Withheld fs.FileMode
 	// User, unless 0, is the ID of the user for whom root packs. A file that this user does not
 	// own is refused unless everybody may read it: it may have been linked or moved there.

@@ -53,7 +53,7 @@ func decodeFrom(from io.Reader, into any, values int) error {
 	if len(bytes.TrimSpace(body)) == 0 { // nothing is {}
 		return nil
 	}
-	// An escape for half of a surrogate pair would be changed, too.
+	// Without AllowInvalidUTF8(false), the decoder would replace an unpaired surrogate by U+FFFD.
 	err = jsonv2.Unmarshal(body, into, json.DefaultOptionsV1(), jsonv2.RejectUnknownMembers(true), jsontext.AllowInvalidUTF8(false))
 	if err != nil {
 		return notUnderstood(err)

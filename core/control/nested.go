@@ -41,9 +41,11 @@ func (c Caller) actsFor() string {
 	return ""
 }
 
-// servesRoot reports whether the caller is one of root's tasks, or a task that these have submitted. It may then
-// change what belongs to root, but has no further rights. Alerts do not count, because any user can fire them.
-// Nor does any task on a node where the commands of other users have the same account, and could take it over.
+// servesRoot reports whether the caller is a task that root has submitted, directly or through other tasks.
+// Such a task may change what belongs to root, but has none of root's other rights.
+//
+// The result is false for an alert, because any user can make an alert run. It is also false on a node that
+// runs all commands as the user hb, because another user's task could control the caller there.
 func (c Caller) servesRoot() bool {
 	if !c.AsSubmitters || c.asItself || c.taskOf() == "" {
 		return false

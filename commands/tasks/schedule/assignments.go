@@ -117,8 +117,8 @@ func withValuesMoved(e *cron.Entry) *cron.Entry {
 	return &moved
 }
 
-// withoutPasswords returns a line whose assignments lack their passwords. The other values
-// stay, because they tell jobs apart, as in DB=shop backup and DB=blog backup.
+// withoutPasswords removes the passwords from the assignments in a line. It keeps all other values,
+// because they can be the only difference between two jobs, as in DB=shop backup and DB=blog backup.
 func withoutPasswords(line string) string {
 	for _, at := range slices.Backward(findAssignments(line)) {
 		text, isLiteral := literalValue(line[at[0]:at[1]])

@@ -33,7 +33,7 @@ type conversion struct {
 	// they stay on this one, and the reverse. Such schedules must go, or the jobs run twice. It may be nil.
 	other *conversion
 
-	// earlierSums, unless it is nil, has the only checksums of private values that the key replaces may list.
+	// earlierSums holds the checksums of earlier imports; see limitFormerNames. If it is nil, there is no limit.
 	earlierSums nameSet
 
 	machineEnv []string // what PAM gives to cron's jobs on this machine

@@ -62,8 +62,8 @@ func (conv *conversion) keepNames(tasks string, entries []cron.Entry) {
 	}
 }
 
-// namesFor returns the name of a job, and the names of the schedules that it replaces. hb 0.12 and
-// earlier put a line's assignments into these names, so for such a line only their checksums appear.
+// namesFor returns the name of a job, and the former names of the schedules that it replaces. If the line
+// has assignments, each former name is reduced to its checksum, because hb 0.12 may have put a password into the rest.
 func (conv *conversion) namesFor(e *cron.Entry) (name string, former []string) {
 	name, former = conv.namesOfLine(e)
 	public := new(*e)
@@ -87,7 +87,7 @@ func (conv *conversion) namesFor(e *cron.Entry) (name string, former []string) {
 	return name, append(former, withoutPrograms(append(publicFormer, name))...)
 }
 
-// namesOfLine is nameFor, but former also has the name that the other choice of machines gives.
+// namesOfLine is like nameFor, but adds to former the name that the job would have with conv.other.
 func (conv *conversion) namesOfLine(e *cron.Entry) (name string, former []string) {
 	name, former = conv.nameFor(e)
 	if conv.other != nil {
@@ -97,8 +97,8 @@ func (conv *conversion) namesOfLine(e *cron.Entry) (name string, former []string
 	return name, former
 }
 
-// limitFormerNames lets the file of schedules have a checksum of a private value only if that is public
-// already: in one of the names of schedules, or in tasks, the file that an earlier import wrote.
+// limitFormerNames records the checksums in the names of existing schedules, and in tasks, the text of the
+// file that an earlier import wrote. The output lists a checksum that covers a password only if it is one of these.
 func (conv *conversion) limitFormerNames(schedules []string, tasks string) {
 	conv.earlierSums = nameSet{}
 	for _, name := range schedules {

@@ -11,8 +11,8 @@ import (
 // TaskUser is the user whom root's commands run as.
 const TaskUser = "hb"
 
-// ByRootsTask reports whether one of root's tasks has submitted a spec. A node that keeps users apart leaves out
-// owners_only for no other process of TaskUser.
+// ByRootsTask reports whether one of root's tasks has submitted a spec. A node marks such a spec by
+// leaving OwnersOnly false, whereas it sets that field for all other processes of TaskUser.
 func ByRootsTask(spec *wire.Spec) bool { return spec.GetBy() == TaskUser && !spec.OwnersOnly }
 
 // isAdminsWork reports whether an administrator or one of root's tasks has submitted a spec.

@@ -66,7 +66,7 @@ func (s *Service) Routes(mux *http.ServeMux) {
 	})
 }
 
-// An answer says whether a member has an account.
+// An answer says whether a member has an account. The values are ordered from no to yes.
 type answer int
 
 const (
@@ -141,8 +141,8 @@ func (s *Service) askEach(ctx context.Context, members []status.MemberView, user
 	return result
 }
 
-// answers asks members, atOnce of them at a time, and yields their answers as they arrive. If ctx
-// ends first, the last answer is undecided.
+// answers asks the members in batches of atOnce, and yields their answers as they arrive. If ctx is
+// done before all have answered, it yields undecided and stops.
 func (s *Service) answers(ctx context.Context, members []status.MemberView, user string) iter.Seq[answer] {
 	return func(yield func(answer) bool) {
 		arrived := make(chan answer, atOnce)

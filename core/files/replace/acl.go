@@ -45,9 +45,11 @@ func mayHaveAttribute(dir *os.Root, name, attribute string) bool {
 	return !errors.Is(err, syscall.ENODATA) && !errors.Is(err, syscall.ENOTSUP)
 }
 
-// WithheldByACL returns the permission bits that a copy of a file must lack if it has no ACL, or it
-// would give somebody a new right. The group bits of a file with an ACL are only the mask of its
-// entries, and an entry may give a user less than the others have. Without an ACL, the result is 0.
+// WithheldByACL returns the permission bits to clear when a file is copied without its ACL, so that
+// nobody gains a right. It returns 0 if the file has no ACL.
+//
+// The mode alone can grant too much for two reasons. Its group bits are only the mask of the ACL's
+// entries, and an entry can give one user fewer rights than all other users have.
 func WithheldByACL(file *os.File) (fs.FileMode, error) {
 	acl, err := readAttribute(func(b []byte) (int, error) { return platform.GetXattr(file, accessACL, b) })
 	if errors.Is(err, syscall.ENODATA) || errors.Is(err, syscall.ENOTSUP) {

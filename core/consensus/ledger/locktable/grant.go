@@ -58,8 +58,8 @@ func (u *update) grantToSuccessor(l *wire.Lock) {
 	u.emit(EventAcquired, l, detail)
 }
 
-// startsSuccession reports whether a session that may have been a stranger to the last holder asks
-// for a succession, and is none to the new holder.
+// startsSuccession reports whether a session of an ordinary user asks for a succession, and is no stranger
+// to the lock's holder. Such a request has no effect while another user holds the lock, so it is checked at each grant.
 func startsSuccession(l *wire.Lock) bool {
 	return slices.ContainsFunc(WithoutStrangers(l), func(s *wire.LockSession) bool { return s.OwnersOnly && s.Service.GetNeedsReady() })
 }
@@ -98,7 +98,7 @@ func mayHold(l *wire.Lock, i int) bool {
 
 // successor returns the index of the waiter that gets a lock which nobody holds, or -1. The target
 // of a move comes first, then the first waiter that is ready, and then the last holder.
-// released is the holder that has just left, or nil.
+// The argument released is the session that has just released the lock, or nil if there is none.
 func successor(l *wire.Lock, released *wire.LockSession) int {
 	// Moves and readiness name members, but are meant for the holder's standbys there. So strangers
 	// come last, unless the queue alone decides.
@@ -116,8 +116,8 @@ func successor(l *wire.Lock, released *wire.LockSession) int {
 	return firstQualified(l, nil, mayTakeOver, heldLast)
 }
 
-// firstQualified returns the index of the first session whose member passes the earliest of the
-// tests that any passes, or -1. It skips the strangers to holder, which may be nil.
+// firstQualified applies each test in turn to the members of the lock's sessions, and returns the index of
+// the first session that passes, or -1. Unless holder is nil, it skips the sessions that are strangers to holder.
 func firstQualified(l *wire.Lock, holder *wire.LockSession, tests ...func(*wire.Lock, uint64) bool) int {
 	for _, qualifies := range tests {
 		for i, s := range l.Sessions {

@@ -94,7 +94,7 @@ func IsStranger(s, holder *wire.LockSession) bool {
 	return holder != nil && s.OwnersOnly && s.User != holder.User
 }
 
-// WithoutStrangers returns the sessions of a lock, except for the strangers to its holder.
+// WithoutStrangers returns the sessions of a lock that are no strangers to its holder; see IsStranger.
 func WithoutStrangers(l *wire.Lock) []*wire.LockSession {
 	holder := Holder(l)
 	return slices.DeleteFunc(slices.Clone(l.Sessions), func(s *wire.LockSession) bool { return IsStranger(s, holder) })
