@@ -52,24 +52,13 @@ func (d *desk) inSpot(need string) *wire.Spec {
 func TestPoolThatKeepsItsReservationLeavesTheMembersTheirs(t *testing.T) {
 	d := pooled(t, core.FeaturesNow)
 	d.join(2, 8, "cpus=8")
-	// The worker never ends its first task, so the large one waits for ever.
-	for n, need := range []string{"cpus=1", "cpus=8", "cpus=1"} {
-		d.submit(1+n, d.inSpot(need))
-		d.settle()
-		d.after(2 * patience)
+	d.overtake(1, d.inSpot("cpus=8"), d.inSpot("cpus=1"))
+	if got := d.reservationIn("spot").task.id; got != tid(1) {
+		t.Fatalf("the worker is kept for %v, want %v", got, tid(1))
 	}
-	d.hear(2, 8, 0)
-	if got := d.reservationIn("spot").task.id; got != tid(2) {
-		t.Fatalf("the worker is kept for %v, want task 2", got)
-	}
-	for n, need := range []string{"cpus=1", "cpus=8", "cpus=1"} {
-		d.submit(11+n, d.needing(need))
-		d.settle()
-		d.after(2 * patience)
-	}
-	d.hear(1, 8, 0)
-	if got := d.reservationIn("").task.id; got != tid(12) {
-		t.Errorf("the member is kept for %v, want %v", got, tid(12))
+	d.overtake(11, d.needing("cpus=8"), d.needing("cpus=1"))
+	if got := d.reservationIn("").task.id; got != tid(11) {
+		t.Errorf("the member is kept for %v, want %v", got, tid(11))
 	}
 }
 

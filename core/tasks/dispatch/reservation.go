@@ -24,10 +24,9 @@ const (
 // never leave enough. Other tasks start there only if they do not delay it, as in EASY backfilling
 // (Lifka, 1995).
 //
-// The task's blockers are the runs that were granted before the cutoff. They may never end, so
-// a reservation that waits for them may keep its room empty for ever. Each pool has at most one such
-// reservation, and none if the task would fit but for other programs. All other reservations expire:
-// the runs that are still in the way then become blockers.
+// The task's blockers are the runs that were granted before the cutoff. They may never end, so a host
+// is reserved only if the task fits beside them. Every reservation expires: the runs that are still
+// in the way then become blockers.
 type reservation struct {
 	task   waiting
 	lane   laneKey
@@ -35,7 +34,6 @@ type reservation struct {
 	need   []*wire.Amount
 	made   core.Instant
 	cutoff core.Instant
-	// expires is core.Never while the task waits for blockers.
 	expires core.Instant
 	// secondAt is when the runs in the way have outlasted what was expected, so that the job may reserve a second host.
 	secondAt core.Instant
@@ -48,8 +46,6 @@ type reservation struct {
 	reviewed core.Instant
 	left     float64 // the seconds until there should be room
 }
-
-func (r *reservation) isBlocked() bool { return r.expires == core.Never }
 
 // reservationAgainst returns a reservation that keeps a task with these needs from a host, or nil.
 func (m *Machine) reservationAgainst(p *placement, h *host, need []*wire.Amount) *reservation {
@@ -216,22 +212,15 @@ func (m *Machine) review(now core.Instant, r *reservation) bool {
 	}
 	if now >= r.expires {
 		r.cutoff = now
-		r.expires = core.Never
 		r.secondAt = now
 		l.age.cutoff = now
 		l.age.expiries = min(l.age.expiries+1, maxExpiries)
+		r.expires = now.Add(m.holdTime(now, h, r.cutoff, l.age.expiries))
 	}
-	switch {
-	case h.isOpen(r.need, r.cutoff):
-		if r.isBlocked() {
-			r.expires = now.Add(m.holdTime(now, h, r.cutoff, l.age.expiries))
-		}
-		m.again = min(m.again, r.expires)
-	case h.isBlockedByOffer(r.need, r.cutoff) && h.pool.blockedBesides(r) == nil:
-		r.expires = core.Never
-	default:
+	if !h.isOpen(r.need, r.cutoff) {
 		return false
 	}
+	m.again = min(m.again, r.expires)
 	r.reviewed = now
 	r.left = m.secondsLeft(now, r)
 	return !r.task.spec.Leased() || m.reserveKeys(now, r, l)
@@ -303,13 +292,6 @@ func (h *host) isOpen(need []*wire.Amount, cutoff core.Instant) bool {
 	return slots <= h.slots() && !slices.ContainsFunc(need, func(a *wire.Amount) bool { return h.exceedsOffer(a, cutoff) })
 }
 
-// isBlockedByOffer reports whether the blockers on a host that is not open would be in a task's way even
-// if other programs used no memory.
-func (h *host) isBlockedByOffer(need []*wire.Amount, cutoff core.Instant) bool {
-	memory := &wire.Amount{Name: wire.Memory, Amount: amountOf(need, wire.Memory)}
-	return memory.Amount == 0 || h.exceedsOffer(memory, cutoff) || h.memoryFits(memory.Amount, h.memoryOfBlockers(cutoff))
-}
-
 // exceedsOffer reports whether an amount is more than the blockers leave of the host's offer.
 func (h *host) exceedsOffer(a *wire.Amount, cutoff core.Instant) bool {
 	return h.takenByBlockers(a.Name, cutoff)+a.Amount > amountOf(h.row.Offer.GetHas(), a.Name)
@@ -326,17 +308,6 @@ func (h *host) takenByBlockers(name string, cutoff core.Instant) (sum uint64) {
 		}
 	}
 	return sum
-}
-
-// blockedBesides returns the pool's reservation that waits for blockers, unless that is r. It returns nil
-// if there is none.
-func (p *pool) blockedBesides(r *reservation) *reservation {
-	for _, other := range p.reservations {
-		if other != r && other.isBlocked() {
-			return other
-		}
-	}
-	return nil
 }
 
 // reserveKeys keeps the keys of a task from others while its host has room. Their holders may never

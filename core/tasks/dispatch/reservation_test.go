@@ -262,22 +262,13 @@ func TestAMemberStaysKeptForATaskThatReturnsToAnotherLane(t *testing.T) {
 
 func TestAKeptMemberRunsWhatDoesNotNeedTheScarceThing(t *testing.T) {
 	d := stocked(t, "gpu=2 lic=2")
-	d.submit(2, d.needing("gpu=1")) // never ends
-	d.settle()
-	d.submit(1, d.needing("gpu=2"))
-	small := &busy{desk: d, spec: d.needing("gpu=1"), lasts: time.Second, from: 10, next: 10, began: map[int]core.Instant{}}
-	for range 300 {
-		small.second()
+	d.overtake(1, d.needing("gpu=2"), d.needing("gpu=1"))
+	if r := d.reservationIn(""); r.task.id != tid(1) {
+		t.Fatalf("the member is kept for %v, want %v", r.task.id, tid(1))
 	}
-	if r := d.reservationIn(""); r.task.id != tid(1) || !r.isBlocked() {
-		t.Fatalf("the member is not kept beyond the expected time: %+v", r)
-	}
-	d.submit(3, job())
-	d.settle()
-	d.submit(4, d.needing("lic=1"))
-	if d.settle(); d.on(3) == 0 || d.on(4) == 0 {
-		t.Errorf("tasks without a GPU are on %d and %d", d.on(3), d.on(4))
-	}
+	d.wantPlaced(4, job(), 1)
+	d.wantPlaced(5, d.needing("lic=1"), 1)
+	d.wantPlaced(6, d.needing("gpu=1"), 0)
 }
 
 // The later runs are overtaken and overdue, but what is kept for them would only hold up the first.

@@ -86,10 +86,10 @@ func (m *Machine) reserveIn(now core.Instant, pool *pool, hosts []*host) {
 }
 
 // allowsSecond reports whether r has lasted so long that its job may reserve another host. To limit a job
-// to two hosts, it reports false if the job has another reservation and r does not wait for blockers.
+// to two hosts, it reports false if the job has another reservation.
 func (r *reservation) allowsSecond(now core.Instant) bool {
 	isSibling := func(other *reservation) bool { return other != r && other.lane.job == r.lane.job }
-	return now >= r.secondAt && (r.isBlocked() || !slices.ContainsFunc(r.host.pool.reservations, isSibling))
+	return now >= r.secondAt && !slices.ContainsFunc(r.host.pool.reservations, isSibling)
 }
 
 // deservesRoom reports whether one of the hosts is to be reserved for the first task of a lane. A task that
@@ -143,8 +143,7 @@ func (m *Machine) mayReserve(now core.Instant, l *lane, p *placement, h *host) b
 		return false
 	}
 	need := ledger.NeedOn(p.spec, h.row.Offer)
-	mayWait := h.isOpen(need, l.cutoff()) || h.pool.blockedBesides(nil) == nil && h.isBlockedByOffer(need, l.cutoff())
-	return mayWait && p.objection(h) == "" && m.reservationAgainst(p, h, need) == nil
+	return h.isOpen(need, l.cutoff()) && p.objection(h) == "" && m.reservationAgainst(p, h, need) == nil
 }
 
 // cutoff returns the time up to which the granted runs are blockers of the lane's first task.
@@ -175,7 +174,7 @@ func (m *Machine) reserve(now core.Instant, pool *pool, l *lane) {
 		need:     ledger.NeedOn(p.spec, best.row.Offer),
 		made:     now,
 		cutoff:   l.cutoff(),
-		expires:  core.Never,
+		expires:  now.Add(m.holdTime(now, best, l.cutoff(), l.age.expiries)),
 		secondAt: now.Add(min(m.holdTime(now, best, 0, 0), 2*inTime(soonest)+secondMargin)),
 	}
 	if m.review(now, r) {

@@ -7,6 +7,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/wire"
 )
 
 // databaseDesk leads one member with 32 GiB, of which other programs leave 6.
@@ -35,6 +36,18 @@ func (d *desk) churn(limit, lasts time.Duration, endless ...int) time.Duration {
 		}
 	}
 	return d.now.Sub(began)
+}
+
+// overtake submits task n, which is large, between two small ones. It ends the older of these, and waits
+// until a member may be kept for task n. Task n+2 is then in its way.
+func (d *desk) overtake(n int, large, small *wire.Spec) {
+	d.add(n+1, small)
+	d.add(n, large)
+	d.pass(time.Second)
+	d.add(n+2, small)
+	d.succeed(n + 1)
+	d.pass(patience)
+	d.do(Tick{})
 }
 
 func TestLaterTasksOfTheSameUserDoNotStarveALargeOne(t *testing.T) {
@@ -104,10 +117,12 @@ func TestALaterServiceDoesNotKeepMemoryEmptyForEver(t *testing.T) {
 
 func TestATaskGetsASecondMemberIfTheFirstHasAService(t *testing.T) {
 	d := stocked(t, "cpus=8", "cpus=8")
-	for n := 2; n < 18; n++ {
-		d.add(n, jobOn([]string{"web1", "web2"}[n/10]))
-	}
+	d.add(4, jobOn("web1"))
+	d.add(5, jobOn("web2"))
 	d.add(1, d.needing("cpus=8"))
+	d.pass(time.Second)
+	d.add(2, jobOn("web1"))
+	d.add(10, jobOn("web2"))
 	d.add(1<<12, listBy("", 5000))
 	d.churn(patience+5*time.Second, 20*time.Second, 2, 10)
 	kept := d.reservationIn("").host
@@ -144,14 +159,25 @@ func TestLaterTasksDoNotStarveASmallerNeedBehindOneThatDoesNotFit(t *testing.T) 
 
 func TestAPlainTaskIsToldForWhomAMemberIsKept(t *testing.T) {
 	d := stocked(t, "cpus=8")
-	d.add(2, job())
-	d.add(1, d.needing("cpus=8"))
-	d.pass(patience)
-	d.add(3, job())
-	d.pass(time.Second)
+	d.overtake(1, d.needing("cpus=8"), job())
 	d.wantPlaced(4, job(), 0)
 	want := "web1 is kept for task " + ledger.Name(d.task(1))
 	if got := d.Explain(d.now, job(), tid(4)).Waits; !strings.HasPrefix(got, want) {
 		t.Errorf("it waits because %q, want %q", got, want)
+	}
+}
+
+// A service may never end, so nothing is kept for a task that waits for one.
+func TestATaskThatWaitsForAnOlderOneKeepsNoSlotEmpty(t *testing.T) {
+	for older, waiting := range map[string]string{"": "cpus=8", "cpus=4 gpu=1": "cpus=4 gpu=1", "mem=20G": "mem=20G"} {
+		d := stocked(t, "cpus=8 gpu=1 mem=32G")
+		d.add(2, d.needing(older))
+		d.add(1, d.needing(waiting))
+		d.add(3, job())
+		d.succeed(3)
+		d.pass(2 * patience)
+		for n := 4; n < 8; n++ {
+			d.wantPlaced(n, d.needing("mem=50M"), 1)
+		}
 	}
 }
