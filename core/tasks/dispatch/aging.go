@@ -67,7 +67,7 @@ func (m *Machine) countOvertaken(now core.Instant, spec *wire.Spec, job *jobShar
 		if inOrder || now.Sub(w.since) < steps*PriorityWorth {
 			continue
 		}
-		p := placement{waiting: *w}
+		p := m.plainPlacement(laneKey{}, *w)
 		if shareKey(spec, w.spec) || p.objection(h) == "" && !m.blocked(w.spec, w.parent) && !m.awaitsTurn(*w) {
 			l.age.overtaken++
 		}
@@ -95,7 +95,6 @@ func (m *Machine) overdue(now core.Instant, l *lane) bool {
 		return false
 	}
 	user := l.job.user
-	user.promoted = slices.DeleteFunc(user.promoted, func(id core.TaskID) bool { return m.plans[id] == nil && m.grants[id] == nil })
 	w := l.tasks.first()
 	return now.Sub(max(w.since, l.age.since)) >= patienceOf(w.spec)<<(2*min(len(user.promoted)+l.age.lapses, maxBackoff))
 }
@@ -144,13 +143,17 @@ func (m *Machine) yields(now core.Instant, l *lane) bool {
 	w := l.tasks.first()
 	return slices.ContainsFunc(m.queue.order, func(o *lane) bool {
 		return o.tasks.len() > 0 && now.Sub(w.since) < time.Duration(o.tasks.first().spec.Priority-w.spec.Priority)*PriorityWorth &&
-			!m.blocked(o.tasks.first().spec, o.tasks.first().parent) && !m.lacksRoom(o)
+			!m.blocked(o.tasks.first().spec, o.tasks.first().parent) && !m.lacksRoom(now, o)
 	})
 }
 
 // lacksRoom says whether the first task of a lane waits for nothing but more than a free slot.
-func (m *Machine) lacksRoom(l *lane) bool {
+func (m *Machine) lacksRoom(now core.Instant, l *lane) bool {
 	first := l.tasks.first()
-	l.place.waiting, l.place.passed = first, nil
-	return !m.blocked(first.spec, first.parent) && !m.anywhere(l.place)
+	return !m.blocked(first.spec, first.parent) && !m.anywhere(m.placementIn(now, l.key, first))
+}
+
+// endPromotion records that a task has neither a plan nor a grant any more.
+func (u *userShare) endPromotion(id core.TaskID) {
+	u.promoted = slices.DeleteFunc(u.promoted, func(other core.TaskID) bool { return other == id })
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"math"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"time"
@@ -71,6 +72,9 @@ func (m *Machine) Explain(now core.Instant, spec *wire.Spec, task core.TaskID) E
 	if g := m.grants[task]; g != nil && g.lacksMemory {
 		return Explanation{Waits: "its machine does not have that much memory left, until other tasks there end", Cause: core.CauseNoMemory}
 	}
+	// A question must not change the draws of later decisions.
+	defer func(decisions *rand.Rand) { m.opt.Rand = decisions }(m.opt.Rand)
+	m.opt.Rand = rand.New(rand.NewPCG(uint64(now), 0))
 	t, waits := m.opt.Ledger().Task(task)
 	if waits = waits && t.Status == ledger.Queued; !waits {
 		t = &wire.Task{Spec: spec}

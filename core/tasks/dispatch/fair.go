@@ -59,7 +59,7 @@ func (s share) compare(o share) int {
 type userShare struct {
 	share
 	jobs     int
-	promoted []core.TaskID // its tasks that went first because they were overdue; some may have ended
+	promoted []core.TaskID // its tasks that went first because they were overdue, and have not ended
 }
 
 // A jobShare exists while a job has a lane, a plan or a grant.

@@ -32,6 +32,7 @@ type rival struct {
 // A deferred task has let the next ones go first, during one look at the queue.
 type deferred struct {
 	waiting
+	lane    *lane
 	rival   rival // zero if it avoids the free hosts for their failures
 	seconds float64
 }
@@ -96,7 +97,7 @@ func (m *Machine) fillRest(now core.Instant, tasks []deferred, emptySince map[*h
 	for _, d := range tasks {
 		var h *host
 		p := m.placementOf(now, d.waiting)
-		l := m.queue.laneOf(d.waiting)
+		l := d.lane
 		l.deferred--
 		p.lane = l.key
 		if d.rival.host != nil && !m.blocked(d.spec, d.parent) {

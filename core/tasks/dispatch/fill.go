@@ -97,7 +97,7 @@ func (m *Machine) serve(now core.Instant, l *lane, rest *[]deferred) bool {
 			l.passed = lookahead
 		}
 		l.deferred++
-		*rest = append(*rest, deferred{w, r, p.length.Seconds})
+		*rest = append(*rest, deferred{w, l, r, p.length.Seconds})
 	}
 	return true
 }

@@ -239,7 +239,6 @@ func (m *Machine) worthALook(l *lane) bool {
 	if l.key.needs == "" {
 		return true
 	}
-	l.place.waiting = l.tasks.first()
-	l.place.forgetAvoided()
-	return m.anywhere(l.place)
+	p := m.plainPlacement(l.key, l.tasks.first())
+	return m.anywhere(&p)
 }

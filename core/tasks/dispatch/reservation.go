@@ -28,12 +28,12 @@ const (
 // is reserved only if the task fits beside them. Every reservation expires: the runs that are still
 // in the way then become blockers.
 type reservation struct {
-	task   waiting
-	lane   laneKey
-	host   *host
-	need   []*wire.Amount
-	made   core.Instant
-	cutoff core.Instant
+	task    waiting
+	lane    laneKey
+	host    *host
+	need    []*wire.Amount
+	made    core.Instant
+	cutoff  core.Instant
 	expires core.Instant
 	// secondAt is when the runs in the way have outlasted what was expected, so that the job may reserve a second host.
 	secondAt core.Instant

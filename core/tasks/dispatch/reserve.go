@@ -107,7 +107,8 @@ func (m *Machine) deservesRoom(now core.Instant, l *lane, hosts []*host) bool {
 	if isPatient && l.shortSince == 0 && !lacksOnlyFreeMemory(first.spec, hosts) {
 		return false
 	}
-	if !slices.ContainsFunc(hosts, func(h *host) bool { return m.mayReserve(now, l, &placement{waiting: first, lane: l.key}, h) }) {
+	plain := m.plainPlacement(l.key, first)
+	if !slices.ContainsFunc(hosts, func(h *host) bool { return m.mayReserve(now, l, &plain, h) }) {
 		return false
 	}
 	if m.awaitsEarlierRun(first.parent) { // it would keep the key from the run that it waits for
@@ -186,7 +187,7 @@ func (m *Machine) reserve(now core.Instant, pool *pool, l *lane) {
 // mayRunSomewhere reports whether nothing but a lack of room keeps the first task of a lane waiting.
 func (m *Machine) mayRunSomewhere(l *lane) bool {
 	first := l.tasks.first()
-	p := &placement{waiting: first, on: first.spec.On}
+	p := new(m.plainPlacement(laneKey{}, first))
 	only := m.only(p)
 	return !m.blocked(first.spec, first.parent) && slices.ContainsFunc(m.hosts, func(h *host) bool { return m.against(p, h, only) == "" })
 }

@@ -52,7 +52,7 @@ func (m *Machine) fillWithSmallest(now core.Instant) {
 
 // isOpenSomewhere reports whether a task of a lane with the given needs would have room beside the lane's blockers.
 func (m *Machine) isOpenSomewhere(l *lane, need []*wire.Amount) bool {
-	p := &placement{waiting: l.tasks.first()}
+	p := m.plainPlacement(laneKey{}, l.tasks.first())
 	return slices.ContainsFunc(m.hosts, func(h *host) bool { return h.usable() && h.isOpen(need, l.cutoff()) && p.objection(h) == "" })
 }
 
