@@ -40,9 +40,10 @@ type Finding struct{ Rule, Detail string }
 
 type judge struct {
 	*siteWorld
-	findings []Finding
-	waits    map[*jobState]*wait
-	emptyFor map[vacancy]time.Duration
+	findings   []Finding
+	waits      []*wait // by the index of the job; nil if it does not wait
+	blockersAt int     // the world's changes when the waits were last checked for blockers
+	emptyFor   map[vacancy]time.Duration
 	// wentFirst has the tasks that were placed after so long a wait that they may have gone first.
 	wentFirst map[*siteTask]bool
 	// lastPlaced has the task of each job that last came to a machine.
@@ -56,7 +57,7 @@ type judge struct {
 func newJudge(w *siteWorld) *judge {
 	return &judge{
 		siteWorld:  w,
-		waits:      map[*jobState]*wait{},
+		waits:      make([]*wait, len(w.jobs)),
 		emptyFor:   map[vacancy]time.Duration{},
 		wentFirst:  map[*siteTask]bool{},
 		lastPlaced: map[*jobState]*siteTask{},

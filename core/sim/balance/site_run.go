@@ -34,7 +34,7 @@ type siteRun struct {
 
 // A SiteResult is what the dispatcher made of a Site.
 type SiteResult struct {
-	Took     time.Duration // until the last task ended
+	Took     time.Duration // until the last task ended; 0 if none did
 	Findings []Finding     // the first for each rule that was broken
 }
 

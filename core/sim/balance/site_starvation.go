@@ -23,6 +23,7 @@ type wait struct {
 	turn      time.Duration // since, or when an older task in its queue last started
 	likeStart time.Duration // since, or when an older task of the same name and need last started
 	excused   time.Duration // when it last had a reason not to start
+	isBlocked bool          // it has such a reason now
 	isPatient bool          // it has lacked more than free memory at some time
 	overtakes int
 	longest   time.Duration // the run time of the longest task that has overtaken it, and will end
@@ -40,28 +41,56 @@ func (w *wait) isBlocker(t *siteTask) bool {
 
 // noteBlockers excuses the waits of the tasks that find no room beside their blockers.
 func (j *judge) noteBlockers(waiting []*siteTask) {
+	// To find the blockers is most of the judge's work, so it is done only if the answer may differ.
+	isStale := j.blockersAt != j.changes
 	for _, t := range waiting {
-		if j.waits[t.job] == nil {
-			j.waits[t.job] = &wait{since: j.elapsed(), turn: j.elapsed(), likeStart: j.elapsed()}
-			if own := j.lastPlaced[t.job]; own != nil && own.machine != nil { // its list may wait for the room of that line
-				j.noteLength(own, j.waits[t.job])
-			}
+		w := j.waits[t.job.index]
+		if w == nil {
+			w = j.beginWait(t.job)
+			isStale = true
 		}
-		j.waits[t.job].task = t
+		w.task = t
+		isStale = isStale || j.hasJustLasted(w, roomierWait)
 	}
+	if isStale {
+		j.findBlockers(waiting)
+	}
+	for _, t := range waiting {
+		if w := j.waits[t.job.index]; w.isBlocked {
+			w.excused = j.elapsed()
+		}
+	}
+}
+
+func (j *judge) beginWait(job *jobState) *wait {
+	w := &wait{since: j.elapsed(), turn: j.elapsed(), likeStart: j.elapsed()}
+	j.waits[job.index] = w
+	if own := j.lastPlaced[job]; own != nil && own.machine != nil { // its list may wait for the room of that line
+		j.noteLength(own, w)
+	}
+	return w
+}
+
+// hasJustLasted reports whether a wait has reached a length since the judge last looked.
+func (j *judge) hasJustLasted(w *wait, length time.Duration) bool {
+	over := j.elapsed() - w.since - length
+	return over >= 0 && over < time.Second
+}
+
+// findBlockers sets isBlocked in the waits of the tasks.
+func (j *judge) findBlockers(waiting []*siteTask) {
+	j.blockersAt = j.changes
 	oldest := j.oldestLarge(waiting)
 	short := j.shortOfMemory(waiting)
 	for _, t := range waiting {
-		w := j.waits[t.job]
+		w := j.waits[t.job.index]
 		hasRoom := func(m *machineState) bool {
 			mustWait := j.hasRoomierMachine(t.job, m) && j.elapsed()-w.since < roomierWait
 			isKept := oldest[m] != nil && oldest[m] != w && oldest[m].since <= w.turn
 			return m.fits(t, m.usageOf(w.isBlocker)) && !mustWait && !m.mayBeFull(t) && !isKept && !j.owesMemory(t, short[m])
 		}
 		holder := j.holderOf(t.job)
-		if holder != nil && w.isBlocker(holder) || !slices.ContainsFunc(j.machines, hasRoom) {
-			w.excused = j.elapsed()
-		}
+		w.isBlocked = holder != nil && w.isBlocker(holder) || !slices.ContainsFunc(j.machines, hasRoom)
 	}
 }
 
@@ -89,7 +118,7 @@ func (j *judge) owesMemory(t *siteTask, short []*siteTask) bool {
 		case isSameQueue(other.job, t.job):
 			return other.job.at < t.job.at
 		}
-		return j.waits[other.job].since <= j.waits[t.job].turn
+		return j.waits[other.job.index].since <= j.waits[t.job.index].turn
 	})
 }
 
@@ -100,7 +129,7 @@ func (j *judge) oldestLarge(waiting []*siteTask) map[*machineState]*wait {
 	for _, m := range j.machines {
 		used := m.usage()
 		for _, t := range waiting {
-			w := j.waits[t.job]
+			w := j.waits[t.job.index]
 			lacksSlots := t.job.need.cpus > 1 && !m.fitsOffer(t, used)
 			isLarge := t.job.allows(m) && (lacksSlots || !m.offers(used.plus(t).demand))
 			if isLarge && (oldest[m] == nil || w.since < oldest[m].since) {
@@ -113,20 +142,20 @@ func (j *judge) oldestLarge(waiting []*siteTask) map[*machineState]*wait {
 
 // judgeOvertaking judges the placing of a task by the waits of all other jobs.
 func (j *judge) judgeOvertaking(t *siteTask) {
-	own := j.waits[t.job]
+	own := j.waits[t.job.index]
 	hadWaited := own != nil && j.elapsed()-own.likeStart >= patience-time.Second // a wait is noticed up to a second late
 	j.wentFirst[t] = hadWaited
-	delete(j.waits, t.job)
+	j.waits[t.job.index] = nil
 	j.lastPlaced[t.job] = t
 	for _, job := range j.jobs {
-		w := j.waits[job]
+		w := j.waits[job.index]
 		if w != nil && job.name == t.job.name && job.need == t.job.need && t.job.at <= job.at {
 			w.likeStart = j.elapsed()
 		}
 		switch {
 		case w == nil:
 		case !w.task.isWaiting():
-			delete(j.waits, job)
+			j.waits[job.index] = nil
 		case j.hasPrecedence(t, w):
 			w.turn = j.elapsed()
 			w.excused = j.elapsed()
@@ -207,7 +236,11 @@ func (j *judge) overtake(t *siteTask, w *wait) {
 // lacksOnlyFreeMemory reports whether a machine is to be kept for a task at once. That is so if it could start
 // on each of its machines but for the memory of other programs, and no other user or large task competes.
 func (j *judge) lacksOnlyFreeMemory(t *siteTask) bool {
-	for job := range j.waits {
+	for _, w := range j.waits {
+		if w == nil {
+			continue
+		}
+		job := w.task.job
 		isLarger := job != t.job && job.need.memory >= t.job.need.memory
 		if job.user != t.job.user || isLarger {
 			return false

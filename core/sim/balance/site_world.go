@@ -25,6 +25,7 @@ func (t *siteTask) isWaiting() bool { return t.machine == nil && !t.hasEnded }
 
 type jobState struct {
 	*siteJob
+	index int
 	tasks []*siteTask
 }
 
@@ -106,6 +107,7 @@ type siteWorld struct {
 	jobs     []*jobState
 	tasks    []*siteTask
 	lastEnd  time.Duration
+	changes  int // grows whenever a task comes to a machine, leaves one, or ends
 }
 
 func newSiteWorld(s *Site, c clock) *siteWorld {
@@ -117,7 +119,7 @@ func newSiteWorld(s *Site, c clock) *siteWorld {
 		w.links = append(w.links, &link{clock: c, rate: rate})
 	}
 	for i := range s.jobs {
-		j := &jobState{siteJob: &s.jobs[i]}
+		j := &jobState{siteJob: &s.jobs[i], index: i}
 		for _, line := range j.lines {
 			j.tasks = append(j.tasks, &siteTask{siteLine: line, job: j})
 		}
@@ -129,6 +131,7 @@ func newSiteWorld(s *Site, c clock) *siteWorld {
 
 // place puts a task on a machine.
 func (w *siteWorld) place(t *siteTask, m *machineState) {
+	w.changes++
 	t.machine = m
 	t.placed = w.elapsed()
 	m.tasks = append(m.tasks, t)
@@ -146,6 +149,7 @@ func (w *siteWorld) fetch(t *siteTask, m *machineState, done func()) {
 
 // remove takes a task off its machine.
 func (w *siteWorld) remove(t *siteTask) {
+	w.changes++
 	m := t.machine
 	if t.transfer != nil {
 		w.links[m.link].remove(t.transfer)
@@ -167,6 +171,7 @@ func (w *siteWorld) start(t *siteTask, done func()) {
 }
 
 func (w *siteWorld) end(t *siteTask) {
+	w.changes++
 	t.hasEnded = true
 	w.lastEnd = w.elapsed()
 }

@@ -4,7 +4,12 @@ import (
 	"cmp"
 	"flag"
 	"io"
+	"math"
 	"os"
+	"runtime"
+	"runtime/debug"
+	"sync"
+	"sync/atomic"
 	"testing"
 
 	"hb/core/sim/balance"
@@ -25,14 +30,47 @@ func TestPlacementKeepsItsRulesAtGeneratedSites(t *testing.T) {
 		trace = os.Stdout
 		t.Log(balance.NewSite(*firstSite))
 	}
-	for seed := *firstSite; seed < *firstSite+count; seed++ {
-		for _, f := range balance.NewSite(seed).Run(trace).Findings {
-			t.Errorf("seed %d: %s: %s", seed, f.Rule, f.Detail)
+	results := runSites(*firstSite, count, trace)
+	flagged := 0
+	for i, result := range results {
+		for _, f := range result.Findings {
+			t.Errorf("seed %d: %s: %s", *firstSite+uint64(i), f.Rule, f.Detail)
 		}
+		flagged += min(1, len(result.Findings))
 	}
+	t.Logf("%d sites, %d flagged; the geometric mean of their times is %.3f s", count, flagged, meanSeconds(results))
 	if t.Failed() && trace == nil {
 		t.Log("to trace a seed: scripts/soak placement 1 SEED")
 	}
+}
+
+// runSites runs the sites of consecutive seeds on all cores, and returns the results in the order of the seeds.
+func runSites(first, count uint64, trace io.Writer) []balance.SiteResult {
+	defer debug.SetGCPercent(debug.SetGCPercent(800)) // a site keeps a few MiB, and makes much garbage
+	results := make([]balance.SiteResult, count)
+	var taken atomic.Uint64
+	var group sync.WaitGroup
+	for range runtime.GOMAXPROCS(0) {
+		group.Go(func() {
+			for n := taken.Add(1); n <= count; n = taken.Add(1) {
+				results[n-1] = balance.NewSite(first + n - 1).Run(trace)
+			}
+		})
+	}
+	group.Wait()
+	return results
+}
+
+// meanSeconds returns the geometric mean of the times of those sites at which a task has ended.
+func meanSeconds(results []balance.SiteResult) float64 {
+	var logs, count float64
+	for _, result := range results {
+		if result.Took > 0 {
+			logs += math.Log(result.Took.Seconds())
+			count++
+		}
+	}
+	return math.Exp(logs / count)
 }
 
 func TestSitesThatHaveShownAFault(t *testing.T) {
