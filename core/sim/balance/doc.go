@@ -25,8 +25,16 @@
 // A Scenario breaks these assumptions: its tasks wait instead of computing, one program has very
 // different lengths, or a member is broken. scripts/bench runs the same scenarios on real nodes.
 // A Mix is generated from a seed, and judges how the dispatcher treats failures.
-// A Site is generated, too. It has unequal machines with real runners, and several users, and
-// judges where and when tasks start (site_judge.go).
+//
+// # Sites and their judge
+//
+// A Site is generated, too. It has unequal machines with real runners, and several users. Some sites
+// also have priorities, elections, or disks that other programs fill. A judge checks where and when
+// tasks start (site_judge.go). It sees only what happens on the machines, and takes its bounds from the
+// promises of hb-limits(7) (site_promises.go), never from the dispatcher.
+//
+// The judge is frozen: from now on it may only become stricter. If it flags a site, fix the
+// dispatcher. Do not add an excuse, raise a bound, or change what a seed draws.
 //
 // # What it is compared with
 //

@@ -22,16 +22,15 @@ const (
 	endless = 1000 * time.Hour
 	// localRate is the bytes a second of a link in the local network.
 	localRate = 100 * mib
-	// largeDisk has room for the files of any workload.
-	largeDisk = 1 << 50
 )
 
 // A Site is a generated cluster of unequal machines, with the work that its users submit.
 type Site struct {
-	Seed     uint64
-	machines []siteMachine
-	links    []float64 // their bytes a second
-	jobs     []siteJob // in the order of their submits
+	Seed      uint64
+	machines  []siteMachine
+	links     []float64  // their bytes a second
+	jobs      []siteJob  // in the order of their submits
+	elections []election // in the order of time
 }
 
 type siteMachine struct {
@@ -40,8 +39,8 @@ type siteMachine struct {
 	gpus   uint64
 	memory uint64 // the bytes that it offers
 	others uint64 // the bytes of that which other programs use
-	disk   uint64 // the bytes that are free for the files of tasks
-	link   int    // the index of the link by which files reach it; machines may share one
+	disk   siteDisk
+	link   int // the index of the link by which files reach it; machines may share one
 }
 
 // room returns the bytes of memory that other programs leave.
@@ -54,6 +53,7 @@ type siteJob struct {
 	need       demand
 	on         int // a machine, or anywhere
 	exclusive  string
+	priority   int
 	once       bool
 	isList     bool
 	lines      []siteLine // a single task has one
@@ -67,8 +67,26 @@ type siteLine struct {
 	bytes uint64        // of its files
 }
 
-// NewSite returns the site of a seed. In a third of them, one list runs alone.
+// NewSite returns the site of a seed. It is the calm site of that seed, to which it may add
+// priorities, elections, and disks that fill.
 func NewSite(seed uint64) *Site {
+	s := NewCalmSite(seed)
+	r := rand.New(rand.NewPCG(seed, 0xe1ec))
+	if r.IntN(3) == 0 {
+		s.drawPriorities(r)
+	}
+	if r.IntN(4) == 0 {
+		s.drawElections(r, s.span())
+	}
+	if r.IntN(3) == 0 {
+		s.drawFills(r, s.span())
+	}
+	return s
+}
+
+// NewCalmSite returns a site with one priority and one leader, on whose disks only tasks take room.
+// In a quarter of the sites, one list runs alone.
+func NewCalmSite(seed uint64) *Site {
 	r := rand.New(rand.NewPCG(seed, 0x517e))
 	s := &Site{Seed: seed}
 	unit := scaled(time.Second, logUniform(r, 1, 120))
@@ -95,7 +113,7 @@ func logUniform(r *rand.Rand, low, high float64) float64 {
 func (s *Site) drawMachines(r *rand.Rand, count int) {
 	equalSpeeds := r.IntN(2) == 0
 	for range count {
-		m := siteMachine{slots: oneOf(r, 1, 2, 2, 4, 8, 8), speed: 1, gpus: oneOf[uint64](r, 0, 0, 1, 2), disk: largeDisk}
+		m := siteMachine{slots: oneOf(r, 1, 2, 2, 4, 8, 8), speed: 1, gpus: oneOf[uint64](r, 0, 0, 1, 2), disk: siteDisk{size: largeDisk}}
 		if !equalSpeeds {
 			m.speed = oneOf(r, 0.5, 1, 1, 2)
 		}
@@ -136,7 +154,7 @@ func (s *Site) drawDisksAndLinks(r *rand.Rand) {
 	for i := range s.machines {
 		m := &s.machines[i]
 		if len(sizes) > 0 && r.IntN(4) == 0 {
-			m.disk = uint64(float64(oneOf(r, sizes...)) * logUniform(r, 0.7, 3))
+			m.disk.size = uint64(float64(oneOf(r, sizes...)) * logUniform(r, 0.7, 3))
 		}
 		if isFar {
 			continue
@@ -155,6 +173,19 @@ func (s *Site) slots() (sum int) {
 		sum += m.slots
 	}
 	return sum
+}
+
+// span returns about how long the site's work takes, but at most an hour.
+func (s *Site) span() time.Duration {
+	var work time.Duration
+	for _, j := range s.jobs {
+		for _, line := range j.lines {
+			if line.work != endless {
+				work += line.work * time.Duration(max(1, j.need.cpus))
+			}
+		}
+	}
+	return min(time.Hour, s.jobs[len(s.jobs)-1].at+work/time.Duration(s.slots()))
 }
 
 func (s *Site) drawListAlone(r *rand.Rand, unit time.Duration) {
@@ -293,7 +324,13 @@ func (s *Site) String() string {
 	fmt.Fprintf(&b, "seed %d", s.Seed)
 	for i, m := range s.machines {
 		fmt.Fprintf(&b, "\n%s: %d slots of speed %g, %d GPUs, %d of %d MiB left, disk %d KiB, link %d with %.0f KiB/s",
-			memberName(i), m.slots, m.speed, m.gpus, m.room()/mib, m.memory/mib, m.disk>>10, m.link, s.links[m.link]/1024)
+			memberName(i), m.slots, m.speed, m.gpus, m.room()/mib, m.memory/mib, m.disk.size>>10, m.link, s.links[m.link]/1024)
+		for _, f := range m.disk.fills {
+			fmt.Fprintf(&b, "\n  other programs take %d KiB of the disk from %.1f to %.1f s", f.bytes>>10, f.from.Seconds(), f.until.Seconds())
+		}
+	}
+	for _, e := range s.elections {
+		fmt.Fprintf(&b, "\nno leader from %.1f to %.1f s", e.from.Seconds(), e.until.Seconds())
 	}
 	described := map[string]bool{}
 	for _, j := range s.jobs {
@@ -313,6 +350,12 @@ func (j *siteJob) String() string {
 	}
 	if j.exclusive != "" {
 		text += " --exclusive " + j.exclusive
+	}
+	switch j.priority {
+	case lowPriority:
+		text += " --priority low"
+	case highPriority:
+		text += " --priority high"
 	}
 	if j.lines[0].bytes > 0 {
 		text += " --send"

@@ -6,25 +6,17 @@ import (
 	"time"
 )
 
-// The judge sees what really happens at a Site, and nothing of the dispatcher. Its times are those
-// of hb-limits(7). site_starvation.go and site_idleness.go have two of its rules.
-const (
-	// slack is added to each time, for reports and commits.
-	slack = 10 * time.Second
-	// roomierWait is how long a task waits for a machine on which other programs leave it enough memory.
-	roomierWait = 2 * time.Minute
-	// memoryError is by how much a machine may have more free memory than it has last reported.
-	memoryError = 8.0 / 7
-	// crowdedFor is how long a task waits for a disk that the files of other jobs fill.
-	crowdedFor = time.Hour
-	// maxMoves is how often a line may be taken from a machine that is fetching its files.
-	maxMoves = 2
-)
+// The judge sees what really happens at a Site, and nothing of the dispatcher. Its bounds are in
+// site_promises.go. site_starvation.go, site_idleness.go and site_priority.go have three of its rules.
+
+// memoryError is by how much a machine may have more free memory than it has last reported.
+const memoryError = 8.0 / 7
 
 // The rules of the judge.
 const (
 	ruleStarves    = "later tasks do not starve a task"
 	ruleIdles      = "no slot stays empty beside a task that could use it"
+	rulePriority   = "a task of higher priority goes before later ones"
 	ruleRoom       = "no task fails for lack of room that another machine has"
 	ruleEnds       = "a list that runs alone ends"
 	ruleLate       = "a list that runs alone ends about as soon as under a plain queue"
@@ -44,6 +36,8 @@ type judge struct {
 	waits      []*wait // by the index of the job; nil if it does not wait
 	blockersAt int     // the world's changes when the waits were last checked for blockers
 	emptyFor   map[vacancy]time.Duration
+	// keptUntil is until when a machine may be kept for a job in whose way a task never ends.
+	keptUntil map[vacancy]time.Duration
 	// wentFirst has the tasks that were placed after so long a wait that they may have gone first.
 	wentFirst map[*siteTask]bool
 	// lastPlaced has the task of each job that last came to a machine.
@@ -52,17 +46,23 @@ type judge struct {
 	largest map[vacancy]uint64
 	// movableFor is for how long an idle machine could have taken a task whose files are overdue.
 	movableFor map[*siteTask]time.Duration
+	// earlierMoves is how often each task has moved under earlier leaders.
+	earlierMoves map[*siteTask]int
+	// led is when the last election ended, or 0.
+	led time.Duration
 }
 
 func newJudge(w *siteWorld) *judge {
 	return &judge{
-		siteWorld:  w,
-		waits:      make([]*wait, len(w.jobs)),
-		emptyFor:   map[vacancy]time.Duration{},
-		wentFirst:  map[*siteTask]bool{},
-		lastPlaced: map[*jobState]*siteTask{},
-		largest:    map[vacancy]uint64{},
-		movableFor: map[*siteTask]time.Duration{},
+		siteWorld:    w,
+		waits:        make([]*wait, len(w.jobs)),
+		emptyFor:     map[vacancy]time.Duration{},
+		keptUntil:    map[vacancy]time.Duration{},
+		earlierMoves: map[*siteTask]int{},
+		wentFirst:    map[*siteTask]bool{},
+		lastPlaced:   map[*jobState]*siteTask{},
+		largest:      map[vacancy]uint64{},
+		movableFor:   map[*siteTask]time.Duration{},
 	}
 }
 
@@ -139,8 +139,10 @@ func (j *judge) starting(t *siteTask, saysShort bool) {
 	if saysShort && clearlyFits(t, m) || !saysShort && isShort {
 		j.find(ruleSaysShort, "%v says %v on %s", t.job, saysShort, memberName(m.index))
 	}
-	here := vacancy{m, t.job}
-	j.largest[here] = max(j.largest[here], t.bytes)
+	if t.placed > j.led+hopTime { // a leader knows only the links that its own grants have crossed
+		here := vacancy{m, t.job}
+		j.largest[here] = max(j.largest[here], t.bytes)
+	}
 }
 
 // clearlyFits reports whether a machine's reports must show that other programs leave a task enough memory.
@@ -155,7 +157,8 @@ func (j *judge) failing(t *siteTask, on *machineState) {
 		if j.elapsed()-t.job.at > crowdedFor {
 			others = m.usageOf(func(other *siteTask) bool { return other.job != t.job })
 		}
-		if m != on && t.job.allows(m) && others.disk+t.bytes <= m.disk {
+		room := m.disk.leastRoom(j.elapsed()-fullWithin-slack, j.elapsed())
+		if m != on && t.job.allows(m) && others.disk+t.bytes <= room {
 			j.find(ruleRoom, "%d KiB of %v fail on %s, and fit on %s", t.bytes>>10, t.job, memberName(on.index), memberName(m.index))
 		}
 	}
@@ -164,17 +167,18 @@ func (j *judge) failing(t *siteTask, on *machineState) {
 // judgeTransfer judges a line whose files are on their way. Nobody can know a link that no large
 // line has crossed, or how fast a shared link will be.
 func (j *judge) judgeTransfer(t *siteTask) {
-	if t.cancelled > maxMoves {
-		j.find(ruleFewMoves, "a line of %v has moved %d times", t.job, t.cancelled)
+	moves := t.cancelled - j.earlierMoves[t]
+	if moves > maxMoves {
+		j.find(ruleFewMoves, "a line of %v has moved %d times", t.job, moves)
 	}
 	isFaster := func(m *machineState) bool {
 		isKnown := m.link != t.machine.link && 2*j.largest[vacancy{m, t.job}] >= t.bytes
 		if !isKnown || len(m.tasks) > 0 || m.mayBeFull(t) || !m.fits(t, usage{}) || j.hasRoomierMachine(t.job, m) {
 			return false
 		}
-		return j.elapsed()-t.placed > 3*(j.fetchTime(t, m)+m.timeFor(j.longestLine(t.job)))
+		return j.elapsed()-max(t.placed, j.led) > moveAfterRuns*(j.fetchTime(t, m)+m.timeFor(j.longestLine(t.job)))
 	}
-	mayMove := t.transfer != nil && t.job.isList && t.cancelled < maxMoves && len(j.jobs) == 1
+	mayMove := t.transfer != nil && t.job.isList && moves < maxMoves && len(j.jobs) == 1
 	if !mayMove || !slices.ContainsFunc(j.machines, isFaster) {
 		delete(j.movableFor, t)
 		return
@@ -201,7 +205,7 @@ func (j *judge) conclude(s *Site) {
 	if len(j.jobs) > 1 {
 		return
 	}
-	plain, allFit := plainTime(s)
+	plain, allFit := plainTime(s.withoutFills())
 	if slices.ContainsFunc(j.tasks, func(t *siteTask) bool { return !t.hasEnded }) {
 		if j.elapsed() < longestRun {
 			j.find(ruleEnds, "lines are left")
@@ -212,15 +216,15 @@ func (j *judge) conclude(s *Site) {
 	for _, m := range j.machines {
 		longest = max(longest, m.timeFor(j.longestLine(j.jobs[0])))
 	}
-	if allFit && j.lastEnd > plain+j.marginOver(plain)+longest+slack {
+	if allFit && j.lastEnd > plain+j.marginOver(s, plain)+longest+slack {
 		j.find(ruleLate, "the list has taken %.0f s instead of %.0f, and its longest line %.0f", j.lastEnd.Seconds(), plain.Seconds(), longest.Seconds())
 	}
 }
 
 // marginOver returns how much longer than a plain queue a list may take, apart from its longest line. The plain queue
 // knows the room on each disk, which hb learns by trying. Nobody knows the links, so the largest line may get the slowest.
-func (j *judge) marginOver(plain time.Duration) time.Duration {
-	hasSmallDisk := slices.ContainsFunc(j.machines, func(m *machineState) bool { return m.disk < largeDisk })
+func (j *judge) marginOver(s *Site, plain time.Duration) time.Duration {
+	hasSmallDisk := slices.ContainsFunc(j.machines, (*machineState).hasSmallDisk)
 	var slowest time.Duration
 	for _, m := range j.machines {
 		for _, t := range j.tasks {
@@ -231,8 +235,20 @@ func (j *judge) marginOver(plain time.Duration) time.Duration {
 			slowest = max(slowest, transfer)
 		}
 	}
+	margin := plain/10 + slowest
 	if hasSmallDisk {
-		return plain/4 + slowest
+		margin = plain/4 + slowest
 	}
-	return plain/10 + slowest
+	// The plain queue has no elections, and its disks do not fill.
+	for _, e := range s.elections {
+		margin += e.until - e.from + slowest // the new leader must try the links again
+	}
+	for _, m := range j.machines {
+		for _, f := range m.disk.fills {
+			if f.from < j.lastEnd {
+				margin += f.until - f.from + emptyAllowed
+			}
+		}
+	}
+	return margin
 }

@@ -143,7 +143,7 @@ func (n *siteNode) fetch(f runner.Fetch, waited time.Duration) {
 	t := n.attempts[fence]
 	switch {
 	case t == nil: // it was given back
-	case n.machine.usage().disk+t.bytes <= n.machine.disk:
+	case t.bytes <= n.machine.freeDisk():
 		n.run.world.fetch(t, n.machine, func() { n.step(runner.Fetched{Fence: fence}) })
 		n.run.judge.placed(t)
 	case waited < roomWait && !f.NoWait:
@@ -216,6 +216,9 @@ func (n *siteNode) drop(f core.Fence) {
 
 func (n *siteNode) renew(ask runner.AskLease) {
 	r := n.run
+	if !r.isLed {
+		return
+	}
 	refused := func(f core.Fence) bool { return !r.machine.Renew(r.now, n.id, f) }
 	n.stepAfter(hopTime, runner.Leased{ID: ask.ID, Fences: slices.DeleteFunc(slices.Clone(ask.Fences), refused)})
 }
@@ -228,6 +231,9 @@ func (n *siteNode) report(d *wire.Done) {
 		r.log(n.machine, d.Task, "fails: "+d.Result.Error)
 		r.judge.failing(t, n.machine)
 		r.world.end(t)
+	}
+	if !r.isLed { // the runner repeats the report
+		return
 	}
 	r.finishing[fence] = true
 	r.propose(&wire.Command{Body: &wire.Command_Finish{Finish: &wire.Finish{Task: d.Task, Fence: d.Fence, Result: d.Result}}})

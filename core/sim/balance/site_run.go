@@ -27,6 +27,9 @@ type siteRun struct {
 	world     *siteWorld
 	judge     *judge
 	nodes     []*siteNode
+	rand      *rand.Rand          // of the dispatchers
+	isLed     bool                // false during an election
+	unsent    []func()            // the submits that wait for a leader
 	finishing map[core.Fence]bool // the attempts whose ends were reported
 	logged    int                 // how many findings the trace has
 	trace     io.Writer           // nil: none
@@ -39,7 +42,7 @@ type SiteResult struct {
 }
 
 // Run lets the dispatcher place the site's tasks, and judges that. If trace is not nil, it gets a
-// line for each grant, refusal, start and end.
+// line for each grant, refusal, start, end and election.
 func (s *Site) Run(trace io.Writer) SiteResult {
 	r := &siteRun{leader: &leader{now: begins, round: round{origin: begins}}, finishing: map[core.Fence]bool{}, trace: trace}
 	r.world = newSiteWorld(s, r)
@@ -48,8 +51,13 @@ func (s *Site) Run(trace io.Writer) SiteResult {
 	first := 0
 	for _, j := range r.world.jobs {
 		index := first
-		r.after(j.at, func() { r.submitSpec(index, specOf(j.siteJob, index)) })
+		submit := func() { r.submitSpec(index, specOf(j.siteJob, index)) }
+		r.after(j.at, func() { r.whenLed(submit) })
 		first += len(j.tasks)
+	}
+	for _, e := range s.elections {
+		r.after(e.from, r.depose)
+		r.after(e.until, r.elect)
 	}
 	for over := false; !over; {
 		second := false
@@ -72,13 +80,7 @@ func (r *siteRun) after(d time.Duration, do func()) { r.at(r.now.Add(d), do) }
 // found creates the cluster.
 func (r *siteRun) found(s *Site) {
 	r.ledger = ledger.New(core.ClusterID{1}, "laboratory")
-	r.machine = dispatch.New(dispatch.Options{
-		Self:      1,
-		Ledger:    func() *ledger.State { return r.ledger },
-		Rand:      rand.New(rand.NewPCG(s.Seed, 0xd15)),
-		Finishing: func(f core.Fence) bool { return r.finishing[f] },
-		Wall:      func() int64 { return int64(r.now) },
-	})
+	r.rand = rand.New(rand.NewPCG(s.Seed, 0xd15))
 	r.deliver = r.send
 	commands := (&Case{Members: len(s.machines)}).founded()
 	for _, c := range commands {
@@ -88,8 +90,8 @@ func (r *siteRun) found(s *Site) {
 			r.nodes = append(r.nodes, newSiteNode(r, r.world.machines[offer.Node-1], offer.Has))
 		}
 	}
-	r.apply(commands)
-	r.tell(dispatch.Led{})
+	r.ledger.Apply(r.ledger.Applied()+1, &wire.Entry{WallNanos: int64(r.now), Commands: commands})
+	r.lead()
 }
 
 // send carries a grant or a kill to its node.
@@ -105,8 +107,11 @@ func (r *siteRun) send(f dispatch.Effect) {
 // isOver reports whether all tasks have ended, or those that are left will stay as they are.
 func (r *siteRun) isOver() bool {
 	w := r.world
-	lastEvent := max(w.lastEnd, w.jobs[len(w.jobs)-1].at)
+	lastEvent := max(w.lastEnd, w.jobs[len(w.jobs)-1].at, r.judge.led)
 	for _, m := range w.machines {
+		for _, f := range m.disk.fills {
+			lastEvent = max(lastEvent, f.until)
+		}
 		if slices.ContainsFunc(m.tasks, func(t *siteTask) bool { return t.work != endless }) {
 			lastEvent = r.elapsed()
 		}
@@ -121,8 +126,13 @@ func (r *siteRun) log(m *machineState, task []byte, what string) {
 	}
 	i := indexOf(task)
 	t := r.world.tasks[i]
-	_, _ = fmt.Fprintf(r.trace, "%9.3f %s: task %d (%s, %d KiB, %.1f s) %s\n", // a trace is only for reading
-		r.elapsed().Seconds(), memberName(m.index), i, t.job.name, t.bytes>>10, t.work.Seconds(), what)
+	r.logLine(fmt.Sprintf("%s: task %d (%s, %d KiB, %.1f s) %s", memberName(m.index), i, t.job.name, t.bytes>>10, t.work.Seconds(), what))
+}
+
+func (r *siteRun) logLine(line string) {
+	if r.trace != nil {
+		_, _ = fmt.Fprintf(r.trace, "%9.3f %s\n", r.elapsed().Seconds(), line) // a trace is only for reading
+	}
 }
 
 // logFindings traces, after a new finding, why the first queued task of each name waits.
@@ -143,6 +153,7 @@ func (r *siteRun) logFindings() {
 // specOf returns what the user submits for a job, whose first task has the given index.
 func specOf(j *siteJob, index int) *wire.Spec {
 	spec := &wire.Spec{Name: j.name, Argv: []string{j.name}, By: j.user, Need: amountsOf(j.need), Exclusive: j.exclusive, Once: j.once}
+	spec.Priority = int32(j.priority)
 	if j.on != anywhere {
 		spec.On = memberName(j.on)
 	}

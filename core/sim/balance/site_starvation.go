@@ -7,15 +7,6 @@ import (
 
 // This file judges whether later tasks starve a task.
 
-const (
-	// overtakesAllowed is how many tasks may overtake one before it goes first, and patience how long
-	// it must also have waited. With a key, twice as many may.
-	overtakesAllowed = 8
-	patience         = time.Minute
-	// headStart is how much later a longer task of the same job may be submitted, and still start first.
-	headStart = 10 * time.Minute
-)
-
 // A wait is the time for which a job has had waiting tasks, and no start.
 type wait struct {
 	task      *siteTask     // one of those that wait
@@ -23,6 +14,7 @@ type wait struct {
 	turn      time.Duration // since, or when an older task in its queue last started
 	likeStart time.Duration // since, or when an older task of the same name and need last started
 	excused   time.Duration // when it last had a reason not to start
+	passed    time.Duration // since when later tasks of a lower priority overtake it; 0 if none has
 	isBlocked bool          // it has such a reason now
 	isPatient bool          // it has lacked more than free memory at some time
 	overtakes int
@@ -34,9 +26,7 @@ func isSameQueue(a, b *jobState) bool { return a.user == b.user && !a.isList && 
 
 // isBlocker reports whether a waiting task must wait for the end of another that is in its way.
 func (w *wait) isBlocker(t *siteTask) bool {
-	job := w.task.job
-	isOlder := isSameQueue(t.job, job) && t.job.at <= job.at
-	return t.placed <= w.since+time.Second || t.work == endless || isOlder
+	return t.placed <= w.since+time.Second || t.work == endless || t.job.isAheadOf(w.task.job)
 }
 
 // noteBlockers excuses the waits of the tasks that find no room beside their blockers.
@@ -50,7 +40,7 @@ func (j *judge) noteBlockers(waiting []*siteTask) {
 			isStale = true
 		}
 		w.task = t
-		isStale = isStale || j.hasJustLasted(w, roomierWait)
+		isStale = isStale || j.hasJustLasted(w, roomierWait) || j.hasJustLasted(w, priorityHeadStart) || j.hasJustLasted(w, 2*priorityHeadStart)
 	}
 	if isStale {
 		j.findBlockers(waiting)
@@ -86,21 +76,34 @@ func (j *judge) findBlockers(waiting []*siteTask) {
 		w := j.waits[t.job.index]
 		hasRoom := func(m *machineState) bool {
 			mustWait := j.hasRoomierMachine(t.job, m) && j.elapsed()-w.since < roomierWait
-			isKept := oldest[m] != nil && oldest[m] != w && oldest[m].since <= w.turn
-			return m.fits(t, m.usageOf(w.isBlocker)) && !mustWait && !m.mayBeFull(t) && !isKept && !j.owesMemory(t, short[m])
+			if mustWait || m.mayBeFull(t) || !m.fits(t, m.usageOf(w.isBlocker)) {
+				return false
+			}
+			goesBefore := func(large *wait) bool { return j.goesBefore(large, w) }
+			return !slices.ContainsFunc(oldest[m], goesBefore) && !j.owesMemory(t, short[m])
 		}
 		holder := j.holderOf(t.job)
 		w.isBlocked = holder != nil && w.isBlocker(holder) || !slices.ContainsFunc(j.machines, hasRoom)
 	}
 }
 
-// shortOfMemory returns, for each machine, the waiting tasks that lack memory there, but not for good.
+// goesBefore reports whether a machine may be kept for one waiting task, and from another.
+func (j *judge) goesBefore(large, w *wait) bool {
+	if large == w {
+		return false
+	}
+	job := large.task.job
+	isAheadByPriority := job.priority > w.task.job.priority && job.isAheadOf(w.task.job)
+	return large.since <= w.turn || j.outranks(job, w) || isAheadByPriority
+}
+
+// shortOfMemory returns, for each machine, the waiting tasks that lack memory there, and for which it may be kept.
 func (j *judge) shortOfMemory(waiting []*siteTask) map[*machineState][]*siteTask {
 	short := map[*machineState][]*siteTask{}
 	for _, m := range j.machines {
 		used := m.usage()
 		for _, t := range waiting {
-			if t.job.allows(m) && !m.fitsMemory(t, used) && !m.isHopelessFor(t) {
+			if !m.fitsMemory(t, used) && m.mayBeKeptFor(t) {
 				short[m] = append(short[m], t)
 			}
 		}
@@ -109,31 +112,41 @@ func (j *judge) shortOfMemory(waiting []*siteTask) map[*machineState][]*siteTask
 }
 
 // owesMemory reports whether a machine may keep its memory from a task, because one of those that
-// lack memory there is larger and has waited longer.
+// lack memory there is larger and goes before it.
 func (j *judge) owesMemory(t *siteTask, short []*siteTask) bool {
+	w := j.waits[t.job.index]
 	return t.job.need.memory > 0 && slices.ContainsFunc(short, func(other *siteTask) bool {
 		switch {
 		case other.job.need.memory <= t.job.need.memory:
 			return false
+		case j.outranks(other.job, w):
+			return true
 		case isSameQueue(other.job, t.job):
-			return other.job.at < t.job.at
+			return other.job.at < t.job.at+max(0, other.job.headStartOver(t.job))
 		}
-		return j.waits[other.job.index].since <= j.waits[t.job.index].turn
+		return j.waits[other.job.index].since <= w.turn
 	})
 }
 
-// oldestLarge returns, for each machine, the longest wait of a task that needs more than its offer has left.
-// The machine may be kept for that task, which is itself judged.
-func (j *judge) oldestLarge(waiting []*siteTask) map[*machineState]*wait {
-	oldest := map[*machineState]*wait{}
+// oldestLarge returns, for each machine, the longest wait at each priority of a task that needs more than its
+// offer has left. The machine may be kept for that task, which is itself judged.
+func (j *judge) oldestLarge(waiting []*siteTask) map[*machineState][]*wait {
+	oldest := map[*machineState][]*wait{}
 	for _, m := range j.machines {
 		used := m.usage()
 		for _, t := range waiting {
-			w := j.waits[t.job.index]
 			lacksSlots := t.job.need.cpus > 1 && !m.fitsOffer(t, used)
-			isLarge := t.job.allows(m) && (lacksSlots || !m.offers(used.plus(t).demand))
-			if isLarge && (oldest[m] == nil || w.since < oldest[m].since) {
-				oldest[m] = w
+			isLarge := lacksSlots || !m.offers(used.plus(t).demand)
+			if !isLarge || !m.mayBeKeptFor(t) {
+				continue
+			}
+			w := j.waits[t.job.index]
+			i := slices.IndexFunc(oldest[m], func(other *wait) bool { return other.task.job.priority == t.job.priority })
+			switch {
+			case i < 0:
+				oldest[m] = append(oldest[m], w)
+			case w.since < oldest[m][i].since:
+				oldest[m][i] = w
 			}
 		}
 	}
@@ -143,7 +156,7 @@ func (j *judge) oldestLarge(waiting []*siteTask) map[*machineState]*wait {
 // judgeOvertaking judges the placing of a task by the waits of all other jobs.
 func (j *judge) judgeOvertaking(t *siteTask) {
 	own := j.waits[t.job.index]
-	hadWaited := own != nil && j.elapsed()-own.likeStart >= patience-time.Second // a wait is noticed up to a second late
+	hadWaited := own != nil && j.elapsed()-own.likeStart >= overtakenWaitOf(t.job)-time.Second // a wait is noticed up to a second late
 	j.wentFirst[t] = hadWaited
 	j.waits[t.job.index] = nil
 	j.lastPlaced[t.job] = t
@@ -151,6 +164,9 @@ func (j *judge) judgeOvertaking(t *siteTask) {
 		w := j.waits[job.index]
 		if w != nil && job.name == t.job.name && job.need == t.job.need && t.job.at <= job.at {
 			w.likeStart = j.elapsed()
+		}
+		if w != nil && w.task.isWaiting() {
+			j.judgePriority(t, w)
 		}
 		switch {
 		case w == nil:
@@ -163,6 +179,9 @@ func (j *judge) judgeOvertaking(t *siteTask) {
 			if t.job.at > job.at {
 				j.noteLength(t, w)
 			}
+		case j.outranks(t.job, w):
+			w.excused = j.elapsed()
+			j.noteLength(t, w)
 		case hadWaited && t.job.user == job.user && own.since <= w.turn: // a user's overdue tasks take turns
 			w.excused = j.elapsed()
 			j.noteLength(t, w)
@@ -190,14 +209,14 @@ func (j *judge) hasItsShare(list, other *jobState) bool {
 }
 
 // hasPrecedence reports whether the order of a user's single tasks lets one start before another
-// that waits. It does if the task is older, or if both fit and hb may expect it to be longer.
+// that waits. It does if the task is ahead, or if both fit and hb may expect it to be longer.
 func (j *judge) hasPrecedence(t *siteTask, w *wait) bool {
 	job := w.task.job
 	if !isSameQueue(t.job, job) {
 		return false
 	}
 	others := t.machine.usageOf(func(other *siteTask) bool { return other != t })
-	return t.job.at <= job.at || t.job.at < job.at+headStart && t.machine.fits(w.task, others)
+	return t.job.isAheadOf(job) || t.job.at < job.at+t.job.headStartOver(job)+lengthHeadStart && t.machine.fits(w.task, others)
 }
 
 // noteLength records how long a task runs that starts while another waits.
@@ -214,9 +233,9 @@ func (j *judge) overtake(t *siteTask, w *wait) {
 	w.overtakes++
 	allowed := overtakesAllowed
 	if job.exclusive != "" {
-		allowed *= 2
+		allowed = overtakesWithKey
 	}
-	patience := j.patienceOf(job.user)
+	patience := j.patienceOf(job)
 	w.isPatient = w.isPatient || !j.lacksOnlyFreeMemory(w.task)
 	if !w.isPatient {
 		allowed = 1
@@ -226,7 +245,7 @@ func (j *judge) overtake(t *siteTask, w *wait) {
 		w.excused = j.elapsed()
 	}
 	// The tasks that have overtaken it must end: those that have its memory, its slots, and its key.
-	limit := patience + 3*w.longest + slack
+	limit := patience + overtakerRuns*w.longest + slack
 	if waited := j.elapsed() - w.excused; waited > limit {
 		j.find(ruleStarves, "%v has had no blocker for %.0f s, and %d tasks of up to %.0f s have overtaken it",
 			job, waited.Seconds(), w.overtakes, w.longest.Seconds())
@@ -234,7 +253,7 @@ func (j *judge) overtake(t *siteTask, w *wait) {
 }
 
 // lacksOnlyFreeMemory reports whether a machine is to be kept for a task at once. That is so if it could start
-// on each of its machines but for the memory of other programs, and no other user or large task competes.
+// on each of its machines but for the memory of other programs, and no other user, priority or large task competes.
 func (j *judge) lacksOnlyFreeMemory(t *siteTask) bool {
 	for _, w := range j.waits {
 		if w == nil {
@@ -242,7 +261,7 @@ func (j *judge) lacksOnlyFreeMemory(t *siteTask) bool {
 		}
 		job := w.task.job
 		isLarger := job != t.job && job.need.memory >= t.job.need.memory
-		if job.user != t.job.user || isLarger {
+		if job.user != t.job.user || job.priority != t.job.priority || isLarger {
 			return false
 		}
 	}
@@ -252,14 +271,21 @@ func (j *judge) lacksOnlyFreeMemory(t *siteTask) bool {
 	})
 }
 
-// patienceOf returns how long an overtaken task of a user waits. Each running task of that user
-// which may have gone first makes that four times as long.
-func (j *judge) patienceOf(user string) time.Duration {
-	limit := patience
+func overtakenWaitOf(job *jobState) time.Duration {
+	if job.priority == highPriority {
+		return overtakenWaitHigh
+	}
+	return overtakenWait
+}
+
+// patienceOf returns how long an overtaken task of a job waits. Each running task of its user that
+// may have gone first makes that longer. Beyond an hour, a site would end before the wait does.
+func (j *judge) patienceOf(job *jobState) time.Duration {
+	limit := overtakenWaitOf(job)
 	for _, m := range j.machines {
 		for _, t := range m.tasks {
-			if t.job.user == user && j.wentFirst[t] && limit < time.Hour {
-				limit *= 4
+			if t.job.user == job.user && j.wentFirst[t] && limit < time.Hour {
+				limit *= waitGrowth
 			}
 		}
 	}

@@ -34,8 +34,11 @@ func (j *jobState) allows(m *machineState) bool {
 	return (j.on == anywhere || j.on == m.index) && m.offers(j.need)
 }
 
+func (j *jobState) needsMoreThanASlot() bool { return j.need != (demand{}) || j.exclusive != "" }
+
 type machineState struct {
 	siteMachine
+	clock clock
 	index int
 	tasks []*siteTask // whose files arrive, or whose processes run
 }
@@ -83,12 +86,9 @@ func (m *machineState) fitsMemory(t *siteTask, others usage) bool {
 
 // fits reports whether a task can run on the machine beside others.
 func (m *machineState) fits(t *siteTask, others usage) bool {
-	hasDisk := others.disk+t.bytes <= m.disk
+	hasDisk := t.bytes == 0 || t.bytes <= m.freeDiskBeside(others)
 	return t.job.allows(m) && hasDisk && m.fitsOffer(t, others) && m.fitsMemory(t, others)
 }
-
-// mayBeFull reports whether other files can leave a task too little room. hb reserves no room on disks.
-func (m *machineState) mayBeFull(t *siteTask) bool { return t.bytes > 0 && m.disk < largeDisk }
 
 // timeFor returns how long a task runs on the machine.
 func (m *machineState) timeFor(t *siteTask) time.Duration { return scaled(t.work, 1/m.speed) }
@@ -113,7 +113,7 @@ type siteWorld struct {
 func newSiteWorld(s *Site, c clock) *siteWorld {
 	w := &siteWorld{clock: c}
 	for i, m := range s.machines {
-		w.machines = append(w.machines, &machineState{siteMachine: m, index: i})
+		w.machines = append(w.machines, &machineState{siteMachine: m, clock: c, index: i})
 	}
 	for _, rate := range s.links {
 		w.links = append(w.links, &link{clock: c, rate: rate})
