@@ -61,34 +61,53 @@ func sceneJob(name string, seconds int, work time.Duration, need demand) siteJob
 	return siteJob{at: time.Duration(seconds) * time.Second, user: "ann", name: name, need: need, on: anywhere, lines: []siteLine{{work: work}}}
 }
 
+// sceneList returns a list of four short lines.
+func sceneList(seconds int, need demand) siteJob {
+	list := sceneJob("list", seconds, time.Second, need)
+	list.isList = true
+	list.lines = slices.Repeat(list.lines, 4)
+	return list
+}
+
+// playScene has the judge watch the jobs on one machine with eight slots and a GPU.
+func playScene(t *testing.T, jobs ...siteJob) {
+	t.Helper()
+	s := &Site{
+		machines: []siteMachine{{slots: 8, speed: 1, gpus: 1, memory: 16 * gib, disk: siteDisk{size: largeDisk}}},
+		links:    []float64{localRate},
+		jobs:     jobs,
+	}
+	for _, f := range s.Run(nil).Findings {
+		t.Errorf("got the finding %q, want none: %s", f.Rule, f.Detail)
+	}
+}
+
 func TestNoSlotStaysEmptyForATaskThatWaitsBehindAService(t *testing.T) {
-	small := demand{memory: 50 * mib}
 	tests := []struct {
 		name                  string
 		service, large, small demand
 	}{
 		{"it needs all processors", demand{}, demand{cpus: 8}, demand{}},
 		{"it needs the same GPU", demand{cpus: 4, gpus: 1}, demand{cpus: 4, gpus: 1}, demand{}},
-		{"it needs the same memory", demand{memory: 10 * gib}, demand{memory: 10 * gib}, small},
+		{"it needs the same memory", demand{memory: 10 * gib}, demand{memory: 10 * gib}, demand{memory: 50 * mib}},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			list := sceneJob("list", 80, time.Second, test.small)
-			list.isList = true
-			list.lines = slices.Repeat(list.lines, 4)
-			s := &Site{
-				machines: []siteMachine{{slots: 8, speed: 1, gpus: 1, memory: 16 * gib, disk: siteDisk{size: largeDisk}}},
-				links:    []float64{localRate},
-				jobs: []siteJob{
-					sceneJob("service", 3, endless, test.service),
-					sceneJob("large", 5, endless, test.large),
-					sceneJob("short", 7, time.Second, test.small),
-					list,
-				},
-			}
-			for _, f := range s.Run(nil).Findings {
-				t.Errorf("got the finding %q, want none: %s", f.Rule, f.Detail)
-			}
+			playScene(t,
+				sceneJob("service", 3, endless, test.service),
+				sceneJob("large", 5, endless, test.large),
+				sceneJob("short", 7, time.Second, test.small),
+				sceneList(80, test.small),
+			)
 		})
 	}
+}
+
+func TestAMachineIsReleasedIfAServiceHasOvertakenTheLargeTask(t *testing.T) {
+	playScene(t,
+		sceneJob("older", 3, 20*time.Second, demand{}),
+		sceneJob("large", 5, time.Second, demand{cpus: 8}),
+		sceneJob("service", 7, endless, demand{}),
+		sceneList(80, demand{}),
+	)
 }
