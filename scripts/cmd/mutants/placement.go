@@ -30,6 +30,35 @@ var placementBugs = []bug{
 		"return h.hasRoom(memory, nil)",
 		"return len(memory) > 0",
 	}}}, "core/tasks/dispatch.TestAWideTaskThatWaitsForMemoryHoldsNoSlot"}, // the search needs about 900 sites for it
+	{mutant{"placement: a machine is kept for a task that waits behind a service", []change{{
+		"core/tasks/dispatch/reserve.go",
+		"return h.isOpen(need, l.cutoff()) && p.objection(h)",
+		"return p.objection(h)",
+	}, {
+		"core/tasks/dispatch/reservation.go",
+		"if !h.isOpen(r.need, r.cutoff) {",
+		"if false {",
+	}}}, "core/sim/balance.TestNoSlotStaysEmptyForATaskThatWaitsBehindAService"},
+	{mutant{"placement: a machine stays kept behind a later service", []change{{
+		"core/tasks/dispatch/reservation.go",
+		"if now >= r.expires {",
+		"if r.expires = core.Never; false {",
+	}}}, "core/sim/balance.TestAMachineIsReleasedIfAServiceHasOvertakenTheLargeTask"},
+	{mutant{"placement: priorities do not count between jobs", []change{{
+		"core/tasks/dispatch/fair.go",
+		"if l.outranked(now, best) {",
+		"if false {",
+	}}}, placementSearch},
+	{mutant{"placement: a disk that was full gets no files again", []change{{
+		"core/tasks/dispatch/disks.go",
+		"s.until = now.Add(s.pause)",
+		"s.until = now.Add(refusalLife)",
+	}}}, placementSearch},
+	{mutant{"placement: a new leader does not wait for a roomier machine", []change{{
+		"core/tasks/dispatch/roomier.go",
+		"return max(queued.Add(roomierWait), m.led.Add(reportWait))",
+		"return m.led",
+	}}}, placementSearch},
 	{mutant{"placement: a small disk gets only the largest lines", []change{{
 		"core/tasks/dispatch/smallest.go",
 		"if now >= m.fullUntil || l.tasks.len() == 0 {",
