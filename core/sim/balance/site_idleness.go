@@ -63,8 +63,7 @@ func (j *judge) fittingTasks(m *machineState, used usage, waiting []*siteTask) (
 	free := m.freeDisk()
 	for _, t := range waiting {
 		hasDisk := uint64(sizeError*float64(t.bytes)) <= free
-		hasLeftSlowLink := t.cancelled > 0 // it waits for a faster one, which ruleFewMoves and the end of its list judge
-		if hasDisk && !hasLeftSlowLink && m.fits(t, used) && j.holderOf(t.job) == nil {
+		if hasDisk && m.fits(t, used) && j.holderOf(t.job) == nil {
 			fitting = append(fitting, t)
 		}
 	}
