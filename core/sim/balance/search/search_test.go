@@ -99,8 +99,11 @@ func TestSitesThatHaveShownAFault(t *testing.T) {
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			for _, seed := range test.seeds {
-				for _, f := range balance.NewCalmSite(seed).Run(nil).Findings {
+				for _, f := range balance.NewSite(seed).Run(nil).Findings {
 					t.Errorf("seed %d: %s: %s", seed, f.Rule, f.Detail)
+				}
+				for _, f := range balance.NewCalmSite(seed).Run(nil).Findings {
+					t.Errorf("the calm site of seed %d: %s: %s", seed, f.Rule, f.Detail)
 				}
 			}
 		})
