@@ -7,6 +7,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/tasks/dispatch/gate"
 	"hb/core/wire"
 )
 
@@ -55,7 +56,7 @@ func TestAListWhoseFilesWereAwayGoesOn(t *testing.T) {
 		"the member is forgotten": func(d *desk) {
 			d.apply(&wire.Command{Body: &wire.Command_Forget{Forget: &wire.Forget{Node: 3, Instance: 1}}})
 		},
-		"time passes": func(d *desk) { d.pass(absenceLife + ExpireEvery) },
+		"time passes": func(d *desk) { d.pass(gate.AbsenceLife + ExpireEvery) },
 	} {
 		d := absentDesk(t, 3)
 		event(d)
@@ -83,7 +84,7 @@ func TestAWorkerHoldsBackOnlyTheListsOfItsOwnPool(t *testing.T) {
 		d.add(1, &wire.Spec{Name: "job", Argv: []string{"job"}, Pool: pool, Array: 20})
 		line := d.state.OpenOn(2)[0]
 		d.do(Refused{Node: 2, Task: core.TaskID(line.Id), Fence: d.fenceOn(2), Reason: "no files", Awaits: []core.NodeID{3}})
-		if got := d.awaitsFiles(line); got != want {
+		if got := d.gates.AwaitsFiles(line); got != want {
 			t.Errorf("pool %q: the list waits: %v, want %v", pool, got, want)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"hb/core/consensus/ledger"
+	"hb/core/tasks/dispatch/task"
 	"hb/core/wire"
 )
 
@@ -48,7 +49,7 @@ func (tr *traffic) step() {
 	tr.after(5 * time.Second)
 	tr.settle()
 	for _, t := range tr.state.OpenGrants() {
-		if n := number(t.Id); !tr.endless[n] && (tr.rand.IntN(2) == 0 || tr.now.Sub(tr.grants[tid(n)].given) >= 20*time.Second) {
+		if n := number(t.Id); !tr.endless[n] && (tr.rand.IntN(2) == 0 || tr.now.Sub(tr.grants.Of(tid(n)).Granted) >= 20*time.Second) {
 			tr.apply(finish(n, tr.fence(n), &wire.Result{}))
 			tr.settle()
 		}
@@ -118,7 +119,7 @@ func TestWaitingIsBoundedWhateverATaskWaitsFor(t *testing.T) {
 		spec := anyConstraints(d, r, "sue")
 		limit := 15 * time.Minute
 		for _, other := range specs {
-			limit = max(limit, 15*time.Minute+time.Duration(other.Priority-spec.Priority)*PriorityWorth)
+			limit = max(limit, 15*time.Minute+time.Duration(other.Priority-spec.Priority)*task.PriorityWorth)
 		}
 		if tr.await(tr.next(spec), limit) >= limit {
 			t.Errorf("seed %d: %v still waits after %v beside %v", seed, spec, limit, specs)
@@ -162,7 +163,7 @@ func TestAgingDoesNotHandAllSlotsToAUserWithLongTasks(t *testing.T) {
 	for range 15 * time.Minute / (5 * time.Second) {
 		tr.step()
 	}
-	if got := d.queue.shares.users[userKey{name: "sue"}].slots; got < 5 || got > 6 {
+	if got := d.queue.Slots(task.User{Name: "sue"}); got < 5 || got > 6 {
 		t.Errorf("after 15 minutes: %s; want 5 or 6 of sue", d.slotsByUser())
 	}
 }
@@ -179,7 +180,7 @@ func TestAKeyThatIsNeverFreedLetsTheReservationOfAnotherLapse(t *testing.T) {
 	reserved := time.Duration(0)
 	for range time.Hour / (5 * time.Second) {
 		tr.step()
-		if d.reservationIn("").keysUntil != 0 {
+		if d.reservationIn("").KeysUntil != 0 {
 			reserved += 5 * time.Second
 		}
 	}
@@ -194,7 +195,7 @@ func TestTasksWithKeysOfTheirOwnShareALane(t *testing.T) {
 		d.add(n, keyed("sam", fmt.Sprint("customer-", (n+1)/2)))
 	}
 	for range 600 {
-		if lanes := len(d.queue.order); lanes > 3 {
+		if lanes := len(d.queue.Lanes()); lanes > 3 {
 			t.Fatalf("%d lanes", lanes)
 		}
 		d.finishOldest(time.Second)

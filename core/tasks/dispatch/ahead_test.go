@@ -6,13 +6,16 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/tasks/dispatch/fleet"
+	"hb/core/tasks/dispatch/grants"
+	"hb/core/tasks/dispatch/place"
 	"hb/core/wire"
 )
 
 // short teaches a desk with one member that jobs take so long.
 func (d *desk) short(took time.Duration) {
 	d.Helper()
-	for n := 1; n <= aheadRuns; n++ {
+	for n := 1; n <= place.AheadRuns; n++ {
 		d.submit(n, job())
 		d.settle()
 		d.apply(finish(n, d.fence(n), &wire.Result{StartedNanos: 1, EndedNanos: 1 + int64(took)}))
@@ -43,7 +46,7 @@ func TestAMemberGetsAFewShortTasksMoreThanItHasSlots(t *testing.T) {
 		granted int
 	}{
 		{"as much as its slots do in aheadTime", 22 * time.Millisecond, job, 2 + 7},
-		{"no more than so many", time.Millisecond, job, 2 + aheadMost/2 + 1},
+		{"no more than so many", time.Millisecond, job, 2 + fleet.MaxAhead/2 + 1},
 		{"none of long ones", 2 * time.Second, job, 2},
 		{"none that take longer than it may wait", 300 * time.Millisecond, job, 2},
 		{"none that may run only once", time.Millisecond, func() *wire.Spec { s := job(); s.Once = true; return s }, 2},
@@ -64,24 +67,24 @@ func TestWhatWaitsAtAMemberBeginsAsOthersEnd(t *testing.T) {
 	d := newDesk(t, 2)
 	d.short(20 * time.Millisecond)
 	d.queueMany(40, job)
-	h := d.byID[1]
+	h := d.fleet.Host(1)
 	for range 20 {
 		d.now = d.now.Add(20 * time.Millisecond)
 		for n := 101; n < 141; n++ {
-			if task := d.task(n); task.Status == ledger.Assigned && d.grants[tid(n)].begun {
+			if task := d.task(n); task.Status == ledger.Assigned && d.grants.Of(tid(n)).Begun {
 				d.apply(finish(n, d.fence(n), &wire.Result{StartedNanos: 1, EndedNanos: 1 + int64(20*time.Millisecond)}))
 				d.settle()
 				break
 			}
 		}
 		begun := 0
-		for _, g := range h.runs {
-			if g.begun {
+		for _, g := range h.Runs {
+			if g.Begun {
 				begun++
 			}
 		}
-		if begun != min(2, len(h.runs)) {
-			t.Fatalf("%d of %d have begun", begun, len(h.runs))
+		if begun != min(2, len(h.Runs)) {
+			t.Fatalf("%d of %d have begun", begun, len(h.Runs))
 		}
 	}
 }
@@ -105,7 +108,7 @@ func TestWhatHasNotStartedInTimeIsAskedBack(t *testing.T) {
 	d.short(20 * time.Millisecond)
 	d.queueMany(4, job)
 	all := []core.Fence{d.fence(101), d.fence(102), d.fence(103), d.fence(104)}
-	d.now = d.now.Add(aheadLate - 1)
+	d.now = d.now.Add(grants.MaxSlotWait - 1)
 	d.do(Held{Node: 1, Instance: 1, Fences: all, Waiting: all[2:]})
 	d.want("")
 	d.now++

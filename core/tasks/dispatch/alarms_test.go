@@ -7,6 +7,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/tasks/dispatch/place"
 	"hb/core/wire"
 )
 
@@ -59,11 +60,11 @@ func TestUsersShareTheReserve(t *testing.T) {
 	d.hear(1, 1, 0)
 	d.settle()
 	tasks, users := d.inReserve()
-	if want := map[string]int{"alice": 2, "bob": 1, "carol": 1}; !maps.Equal(users, want) || len(d.state.OpenGrants()) != 1+reserveSlots {
+	if want := map[string]int{"alice": 2, "bob": 1, "carol": 1}; !maps.Equal(users, want) || len(d.state.OpenGrants()) != 1+place.AlarmSlots {
 		t.Fatalf("the reserve has %v of %d grants, want %v", users, len(d.state.OpenGrants()), want)
 	}
 	for turn := 0; users["erin"] == 0; turn++ {
-		if turn == reserveSlots {
+		if turn == place.AlarmSlots {
 			t.Fatalf("erin has had no turn: %v", users)
 		}
 		d.apply(finish(number(tasks[0].Id), core.Fence(ledger.OpenAttempt(tasks[0]).Fence), &wire.Result{}))

@@ -8,6 +8,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/tasks/dispatch/place"
 	"hb/core/wire"
 )
 
@@ -141,7 +142,7 @@ func failedOnOne(t *testing.T, seconds float64) *desk {
 
 func TestATaskThatFailedWaitsForAnotherMemberOnlySoLong(t *testing.T) {
 	d := failedOnOne(t, 0)
-	if at, after := d.again(1); at != 1 || after <= RetryFirst || after > RetryFirst+elsewhereFor {
+	if at, after := d.again(1); at != 1 || after <= RetryFirst || after > RetryFirst+place.ElsewhereWait {
 		t.Errorf("it is on %d after %v", at, after)
 	}
 	d = failedOnOne(t, 3600)

@@ -65,7 +65,7 @@ func TestANewLeaderReadsALongQueueWithLittleGarbage(t *testing.T) {
 	d.catchUp()
 	runtime.GC()
 	runtime.ReadMemStats(&after)
-	if read := len(d.queue.in) + len(d.plans); read != 30_000 {
+	if read := d.queue.Len() + d.fleet.NumPlans(); read != 30_000 {
 		t.Fatalf("it has read %d tasks, want 30000", read)
 	}
 	allocated := int64(after.TotalAlloc - before.TotalAlloc)
@@ -81,8 +81,8 @@ func TestACancelledQueueIsClearedInSlices(t *testing.T) {
 	d.catchUp()
 	d.apply(cancel(1))
 	d.hear(1, 1, 0)
-	if ticks := d.catchUp(); ticks < 3 || len(d.plans) > 0 {
-		t.Errorf("%d ticks and %d assignments, want several slices and none", ticks, len(d.plans))
+	if ticks := d.catchUp(); ticks < 3 || d.fleet.NumPlans() > 0 {
+		t.Errorf("%d ticks and %d assignments, want several slices and none", ticks, d.fleet.NumPlans())
 	}
 	d.submit(2, job())
 	d.want("assign 2 to 1;")
@@ -101,7 +101,7 @@ func behindOnGrants(t *testing.T, spec *wire.Spec) *desk {
 	d.apply(last)
 	d.settle()
 	d.do(Led{})
-	if !d.byID[2].unread {
+	if !d.backlog.unread[d.fleet.Host(2)] {
 		t.Fatal("the first slice has reached member 2, want it left for later")
 	}
 	return d

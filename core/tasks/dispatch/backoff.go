@@ -5,10 +5,15 @@ import (
 	"time"
 
 	"hb/core/consensus/ledger"
+	"hb/core/tasks/dispatch/task"
 	"hb/core/wire"
 )
 
 const (
+	// RetryFirst is the first pause of a task that is queued again.
+	RetryFirst = time.Second
+	// RetryMost is the longest pause of a task that has failed, or was given back.
+	RetryMost = time.Minute
 	// lostMost is the longest pause of a task that is lost again and again.
 	lostMost = 15 * time.Minute
 	// stableAfter is how long an attempt must last for the losses before it to be forgotten.
@@ -42,7 +47,7 @@ func backOff(t *wire.Task, wall int64) time.Duration {
 		return min(lostMost, doubled(n-1))
 	case last.Result.GetUnstarted():
 		return 0
-	case bringsFiles(t.Spec), len(last.Has) > 0 && last.Result == nil:
+	case task.BringsFiles(t.Spec), len(last.Has) > 0 && last.Result == nil:
 		return min(RetryMost, doubled(inRow-1))
 	}
 	return RetryFirst

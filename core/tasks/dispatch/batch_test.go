@@ -63,8 +63,12 @@ func TestARetryWaitsForTheOtherMembersOnlySoLong(t *testing.T) {
 		d.after(time.Second)
 		d.settle()
 	}
-	for _, element := range d.state.Elements(tid(1)) {
-		if len(specOf(element).Avoid) > 0 {
+	d.do(Led{}) // a new leader sends all grants again
+	if len(d.seen) == 0 {
+		t.Fatal("no grant is sent, want some")
+	}
+	for _, f := range d.seen {
+		if g, ok := f.(Grant); ok && len(g.Grant.Spec.Avoid) > 0 {
 			t.Error("the runner is told whom the task avoids")
 		}
 	}

@@ -26,8 +26,8 @@ func BenchmarkPlacingTasksOfManyNeeds(b *testing.B) {
 				b.StopTimer()
 				luck := rand.New(rand.NewPCG(1, 2))
 				d := stocked(&testing.T{}, slices.Repeat([]string{"cpus=8 mem=64G"}, 50)...)
-				for _, h := range d.hosts {
-					d.do(Heard{Node: h.id, Known: true, Load: core.Load{Slots: 8, FreeMemoryMiB: c.freeGiB << 10}})
+				for _, h := range d.fleet.Hosts() {
+					d.do(Heard{Node: h.ID, Known: true, Load: core.Load{Slots: 8, FreeMemoryMiB: c.freeGiB << 10}})
 				}
 				b.StartTimer()
 				d.submitMany(luck, 90_000, 1000, c.users)

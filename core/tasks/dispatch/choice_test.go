@@ -311,7 +311,7 @@ func BenchmarkOneDecisionAmongAThousandMembers(b *testing.B) {
 		if _, ok := d.PlanFor(d.now, s.GetSubmit()); !ok {
 			b.Fatal("no plan")
 		}
-		delete(d.plans, tid(1))
+		d.dropPlan(d.now, d.fleet.Plan(tid(1)))
 	}
 }
 
@@ -372,16 +372,16 @@ func TestAMemberThatLiesIsBelievedWithinBounds(t *testing.T) {
 	d := newDesk(t, 4, 4)
 	d.do(Heard{Node: 2, Load: core.Load{Slots: 4, Strength: 100}, Known: true})
 	d.do(Heard{Node: 1, Load: core.Load{Slots: 65535, Strength: 65535, Slowdown: 1}, Known: true})
-	liar, honest := d.byID[1], d.byID[2]
-	if liar.slots() != core.MaxSlots || liar.speed.Slowness() < 1.0/16 || honest.speed.Slowness() > 16 {
-		t.Fatalf("it has %d slots, and is %g times as slow as others; the other is %g", liar.slots(), liar.speed.Slowness(), honest.speed.Slowness())
+	liar, honest := d.fleet.Host(1), d.fleet.Host(2)
+	if liar.Slots() != core.MaxSlots || liar.Speed.Slowness() < 1.0/16 || honest.Speed.Slowness() > 16 {
+		t.Fatalf("it has %d slots, and is %g times as slow as others; the other is %g", liar.Slots(), liar.Speed.Slowness(), honest.Speed.Slowness())
 	}
 	// Its runs, as slow as the other's, have the last word.
 	for n := range 40 {
-		d.place(n+1, jobOn(d.hosts[n/20].name))
+		d.place(n+1, jobOn(d.fleet.Hosts()[n/20].Name))
 		d.endWith(n+1, &wire.Result{EndedNanos: int64(time.Second), CpuNanos: int64(time.Second)})
 	}
-	if gain := honest.speed.Slowness() / liar.speed.Slowness(); gain > 4 {
+	if gain := honest.Speed.Slowness() / liar.Speed.Slowness(); gain > 4 {
 		t.Fatalf("after %d runs the liar still counts as %g times as fast", 20, gain)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/tasks/dispatch/grants"
 )
 
 func TestLargeGrantsAreRepeatedOnlyOnceALaterOneHasArrived(t *testing.T) {
@@ -39,8 +40,8 @@ func TestTheLeadersOwnBacklogExcusesOnlyAGrantThatHasNotArrived(t *testing.T) {
 		held bool
 		want time.Duration
 	}{
-		{"it waits in the queue", false, backlogExcuses + abandonAfter},
-		{"the runner has it, and hangs", true, abandonAfter},
+		{"it waits in the queue", false, grants.BacklogExcuses + grants.AbandonAfter},
+		{"the runner has it, and hangs", true, grants.AbandonAfter},
 	} {
 		d := stuck(t, job())
 		if !test.held {
@@ -57,7 +58,7 @@ func TestTheLeadersOwnBacklogExcusesOnlyAGrantThatHasNotArrived(t *testing.T) {
 
 func TestARecallIsRepeatedIfItsRefusalIsLost(t *testing.T) {
 	d := stuck(t, job())
-	d.now = d.now.Add(aheadLate)
+	d.now = d.now.Add(grants.MaxSlotWait)
 	d.do(Held{Node: 1, Instance: 1, Fences: []core.Fence{d.fence(1)}, Waiting: []core.Fence{d.fence(1)}})
 	d.heldBy(1, 1)
 	if got := shape(d.wait(time.Second)); got != "kill 1 on 1;" {
@@ -67,7 +68,7 @@ func TestARecallIsRepeatedIfItsRefusalIsLost(t *testing.T) {
 
 func TestNothingIsProposedAgainWhileItMayWaitInTheLog(t *testing.T) {
 	d := stuck(t, job())
-	lag := ReplanAfter
+	lag := grants.ProposeAgainAfter
 	d.opt.LogLag = func() time.Duration { return lag }
 	count := func(seconds int) (n int) {
 		for range seconds {

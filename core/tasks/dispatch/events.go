@@ -3,6 +3,7 @@ package dispatch
 import (
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/tasks/dispatch/grants"
 	"hb/core/wire"
 )
 
@@ -32,26 +33,8 @@ type (
 		Known bool
 	}
 
-	// Held brings the grants that a runner says it has taken and not ended, which
-	// of them it has not started and would give back, and which run, with the Unix
-	// time in nanoseconds since when; 0: it does not know.
-	Held struct {
-		Node            core.NodeID
-		Instance        core.Instance
-		Fences, Waiting []core.Fence
-		Begun           map[core.Fence]int64
-		// ShortOfMemory are those of Fences for which the machine has too little memory left.
-		ShortOfMemory []core.Fence
-		// Memory is nil unless the machine has measured its memory lately.
-		Memory *wire.MemoryRoom
-		// Sending are those of Fences whose processes have ended, and whose results are being
-		// handed over. Ended are other attempts, whose ends the runner is reporting.
-		Sending, Ended []core.Fence
-		// Failed are those of Sending that have not succeeded.
-		Failed []core.Fence
-		// Stopping says that the runner takes no more grants.
-		Stopping bool
-	}
+	// Held brings a runner's list of the attempts that it has taken and not ended.
+	Held grants.Report
 
 	// Refused says that a runner does not have an attempt, never started it
 	// and never will.
@@ -97,35 +80,16 @@ func (Lost) event()       {}
 func (Impaired) event()   {}
 func (Backlogged) event() {}
 
-// Effect is what the machine wants done.
-type Effect interface{ effect() }
+// Effect is what the machine wants done: a Propose, a Grant, a Kill or a Start.
+type Effect = grants.Effect
 
 type (
-	// Propose puts a command into the log. All of one step belong into one
-	// entry where they fit.
-	Propose struct{ Command *wire.Command }
-
+	// Propose puts a command into the log. All of one step belong into one entry where they fit.
+	Propose = grants.Propose
 	// Grant tells a runner to run an attempt.
-	Grant struct {
-		Node  core.NodeID
-		Grant *wire.Grant
-	}
-
+	Grant = grants.Send
 	// Kill tells a runner to end an attempt.
-	Kill struct {
-		Node core.NodeID
-		Kill *wire.Kill
-	}
-
-	// Start reports that a member did not start an attempt in time, or, with OK,
-	// that it has started one since.
-	Start struct {
-		Node core.NodeID
-		OK   bool
-	}
+	Kill = grants.Kill
+	// Start reports that a member did not start an attempt in time, or, with OK, that it has started one since.
+	Start = grants.Start
 )
-
-func (Propose) effect() {}
-func (Grant) effect()   {}
-func (Kill) effect()    {}
-func (Start) effect()   {}

@@ -9,6 +9,8 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/tasks/dispatch/queue"
+	"hb/core/tasks/dispatch/task"
 	"hb/core/wire"
 )
 
@@ -77,15 +79,15 @@ func TestATaskAndAScheduleGetTheNextTwoSlotsBehindALongList(t *testing.T) {
 
 func TestSlotsAreSharedAmongUsersWhateverTheirJobs(t *testing.T) {
 	d := sharedDesk(t, 8)
-	for n := range 2 * maxJobs {
+	for n := range 2 * queue.MaxJobs {
 		d.add(n+1, listBy("sam", 20))
 	}
 	d.add(100, listBy("sue", 100))
 	for range 20 {
 		d.finishOldest(time.Second)
 	}
-	if got := d.slotsByUser(); got != "4 (sam), 4 (sue)" || len(d.queue.order) > maxJobs+2 {
-		t.Errorf("slots: %s, in %d lanes", got, len(d.queue.order))
+	if got := d.slotsByUser(); got != "4 (sam), 4 (sue)" || len(d.queue.Lanes()) > queue.MaxJobs+2 {
+		t.Errorf("slots: %s, in %d lanes", got, len(d.queue.Lanes()))
 	}
 	d.add(101, by("rita", job()))
 	d.add(102, by("rita", job()))
@@ -103,13 +105,13 @@ func TestPriorityGoesBeforeFairShareForWhatItIsWorth(t *testing.T) {
 	for len(d.task(2).Attempts) == 0 && d.now < core.Instant(time.Hour) {
 		d.finishOldest(time.Minute)
 	}
-	if d.now != core.Instant(PriorityWorth) {
+	if d.now != core.Instant(task.PriorityWorth) {
 		t.Errorf("the task of normal priority began after %v", time.Duration(d.now))
 	}
 }
 
 func TestAWideTaskGetsRoomByHowLongItHasWaited(t *testing.T) {
-	for priority, wait := range map[int32]time.Duration{0: patience, 1: patienceHigh} {
+	for priority, wait := range map[int32]time.Duration{0: queue.Patience, 1: queue.PatienceHigh} {
 		d := sharedDesk(t, 4)
 		d.add(1, listBy("sam", 1000))
 		wide := by("sue", d.needing("cpus=4"))
@@ -136,7 +138,7 @@ func TestNobodyStarves(t *testing.T) {
 			specs[u] = by(fmt.Sprint(u), job())
 			specs[u].Priority, specs[u].Array = int32(luck.IntN(3)-1), uint32(luck.IntN(2)*30)
 			if luck.IntN(3) == 0 {
-				specs[u].Need = things(t, fmt.Sprintf("cpus=%d", d.hosts[0].slots()))
+				specs[u].Need = things(t, fmt.Sprintf("cpus=%d", d.fleet.Hosts()[0].Slots()))
 			}
 		}
 		for end, last := 0, uint64(0); end < ends; end++ {
@@ -166,8 +168,8 @@ func TestNobodyStarves(t *testing.T) {
 			d.finishOldest(30 * time.Second)
 		}
 		d.do(Tick{})
-		if s := d.queue.shares; d.state.Open() > 0 || len(s.jobs)+len(s.users) > 0 {
-			t.Errorf("seed %d: %d tasks are left, and the shares of %d jobs", seed, d.state.Open(), len(s.jobs))
+		if d.state.Open() > 0 || d.queue.NumShares() > 0 {
+			t.Errorf("seed %d: %d tasks are left, and %d shares", seed, d.state.Open(), d.queue.NumShares())
 		}
 	}
 }
@@ -182,7 +184,7 @@ func TestCancelledTasksAreNotAhead(t *testing.T) {
 	for _, n := range []int{2, 3, 5} {
 		d.apply(cancel(n))
 	}
-	if got, want := d.aheadOf(d.task(6)), "; tasks ahead of it: about 1 (alice); slots in use: 1 (alice)"; got != want {
+	if got, want := d.aheadText(d.task(6)), "; tasks ahead of it: about 1 (alice); slots in use: 1 (alice)"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
@@ -195,7 +197,7 @@ func TestLargerLinesAreAhead(t *testing.T) {
 		if line.N < 4 { // the last two run
 			want = fmt.Sprintf("; tasks ahead of it: about %d (alice); slots in use: 2 (alice)", 4-line.N)
 		}
-		if got := d.aheadOf(line); got != want {
+		if got := d.aheadText(line); got != want {
 			t.Errorf("line %d: got %q, want %q", line.N, got, want)
 		}
 	}
@@ -218,7 +220,7 @@ func TestLargerLinesAreAheadBeforeAnyHasStarted(t *testing.T) {
 		if line.N < 3 {
 			want = fmt.Sprintf("; tasks ahead of it: about %d (alice); slots in use: 2 (alice)", 3-line.N)
 		}
-		if got := d.aheadOf(line); got != want {
+		if got := d.aheadText(line); got != want {
 			t.Errorf("line %d: got %q, want %q", line.N, got, want)
 		}
 	}

@@ -6,6 +6,8 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/tasks/dispatch/grants"
+	"hb/core/tasks/dispatch/task"
 	"hb/core/wire"
 )
 
@@ -41,10 +43,10 @@ func TestAnotherLeaderLearnsTheSameFromTheLedger(t *testing.T) {
 	d := newDesk(t, 1, 1)
 	d.teach(1, 9, "a", "web1", time.Second)
 	d.teach(20, 9, "a", "web2", 4*time.Second)
-	before := [...]float64{d.byID[1].speed.Slowness(), d.byID[2].speed.Slowness(), d.Explain(d.now, named("a"), core.TaskID{}).Demand.Seconds()}
+	before := [...]float64{d.fleet.Host(1).Speed.Slowness(), d.fleet.Host(2).Speed.Slowness(), d.Explain(d.now, named("a"), core.TaskID{}).Demand.Seconds()}
 	d.do(Deposed{})
 	d.do(Led{})
-	after := [...]float64{d.byID[1].speed.Slowness(), d.byID[2].speed.Slowness(), d.Explain(d.now, named("a"), core.TaskID{}).Demand.Seconds()}
+	after := [...]float64{d.fleet.Host(1).Speed.Slowness(), d.fleet.Host(2).Speed.Slowness(), d.Explain(d.now, named("a"), core.TaskID{}).Demand.Seconds()}
 	if before != after || before[1] < 2.5*before[0] {
 		t.Fatalf("it knew %v and knows %v", before, after)
 	}
@@ -106,7 +108,7 @@ func TestPriorityGoesFirstAndAgeOverridesIt(t *testing.T) {
 	for _, c := range []struct {
 		after time.Duration
 		first int
-	}{{time.Minute, 2}, {PriorityWorth + time.Minute, 1}} {
+	}{{time.Minute, 2}, {task.PriorityWorth + time.Minute, 1}} {
 		d := newDesk(t, 1)
 		d.submit(9, job())
 		d.settle()
@@ -194,7 +196,7 @@ func TestADrainMayEndWhatRuns(t *testing.T) {
 	d.do(Held{Node: 1, Instance: 1, Fences: []core.Fence{d.fence(1)}})
 	d.apply(drain(1, true, true))
 	d.want("kill 1 on 1;")
-	d.after(Resend)
+	d.after(grants.Resend)
 	d.want("kill 1 on 1;")
 }
 
@@ -289,7 +291,7 @@ func TestTasksThatWaitForAFastMemberHideNoOtherJob(t *testing.T) {
 	d := newDesk(t, 16, 1)
 	for n := range 8 {
 		s := weighted(1)
-		s.On = d.hosts[n%2].name
+		s.On = d.fleet.Hosts()[n%2].Name
 		d.place(1+n, s)
 		d.endWith(1+n, took(time.Duration(1+n%2*19)*time.Second))
 	}

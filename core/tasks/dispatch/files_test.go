@@ -7,6 +7,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/tasks/dispatch/place"
 	"hb/core/wire"
 )
 
@@ -43,8 +44,8 @@ func (d *desk) wantLines(node core.NodeID, want ...uint32) {
 // returns the member with the second line in order, and the other.
 func sendingDesk(t *testing.T, change func(*wire.Spec), sizes ...uint64) (d *desk, second, first core.NodeID) {
 	d = newCurrentDesk(t, 1, 1)
+	d.checkStarts(func(core.Fence) bool { return false })
 	d.after(time.Second)
-	d.opt.Finishing = func(core.Fence) bool { return false }
 	spec := listOf(sizes...)
 	spec.Files = &wire.Blob{Id: make([]byte, 32), Size: 1 << 20}
 	change(spec)
@@ -67,20 +68,20 @@ func TestAMemberWithoutRoomGetsTheSmallestLines(t *testing.T) {
 	d.wantLines(small)
 	d.end(d.state.OpenOn(large)[0], time.Second)
 	d.wantLines(large, 2) // at once, without a back-off
-	d.pass(firstDiskPause)
+	d.pass(place.FirstDiskPause)
 	d.wantLines(small, 3) // somebody may have made room
 }
 
 func TestOnlyTheLastMemberThatMayHaveRoomMayFailATask(t *testing.T) {
 	d, small, other := sendingDesk(t, asItIs, 900, 900)
-	d.opt.Finishing = nil // the other member need not report
+	d.checkStarts(nil) // the other member need not report
 	mayFail := func() bool {
 		line := d.state.OpenOn(small)[0]
-		return !d.hasRoomElsewhere(d.now, d.grants[core.TaskID(line.Id)], line)
+		return !d.chooser.HasRoomElsewhere(d.now, d.grants.Of(core.TaskID(line.Id)).Run, line)
 	}
 	for range 20 { // minutes in which the other member is busy
 		d.refuseOn(small, true)
-		d.after(maxDiskPause)
+		d.after(place.MaxDiskPause)
 		d.settle()
 		d.wantLines(small, 2)
 		if mayFail() {
@@ -146,8 +147,8 @@ func TestALineStaysIfTheIdleMemberIsAboutAsFarAway(t *testing.T) {
 
 func TestALineMovesOnlyTwice(t *testing.T) {
 	d := newCurrentDesk(t, 1, 1, 1, 1, 1)
+	d.checkStarts(func(core.Fence) bool { return false })
 	d.after(time.Second)
-	d.opt.Finishing = func(core.Fence) bool { return false }
 	spec := listOf(900, 900, 900, 900, 900, 900)
 	spec.Files = &wire.Blob{Id: make([]byte, 32), Size: 1 << 20}
 	d.add(1, spec)
@@ -159,7 +160,7 @@ func TestALineMovesOnlyTwice(t *testing.T) {
 	for ; moves < 10 && d.awaitRecall(holder(), time.Minute); moves++ {
 		d.refuseOn(holder(), false)
 	}
-	if moves != maxMoves {
-		t.Errorf("the line has moved %d times, want %d", moves, maxMoves)
+	if moves != place.MaxMoves {
+		t.Errorf("the line has moved %d times, want %d", moves, place.MaxMoves)
 	}
 }

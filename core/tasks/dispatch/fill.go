@@ -1,179 +1,305 @@
 package dispatch
 
 import (
-	"fmt"
+	"cmp"
 	"slices"
+	"time"
 
 	"hb/core"
-	"hb/core/consensus/ledger"
+	"hb/core/tasks/dispatch/fleet"
+	"hb/core/tasks/dispatch/place"
+	"hb/core/tasks/dispatch/queue"
+	"hb/core/tasks/dispatch/task"
+	"hb/core/wire"
 )
 
-// This file works through the queue, and assigns the tasks for which there is room.
+// This file makes a pass over the queue, and starts the tasks for which there is room.
 
-// fill assigns what can be: by fair share among jobs, and by rank within one. A task that does better to wait
-// for a member without a free slot lets the next one go ahead.
+const (
+	// lookahead is how many tasks of one lane may let the next go first, in one pass.
+	lookahead = 8
+	// lookAgain is when a task that waits beside a free slot is looked at again.
+	lookAgain = 250 * time.Millisecond
+)
+
+// A pass is the state of one pass over the queue.
+type pass struct {
+	*Machine
+	now core.Instant
+	// free has the hosts that were ready when the pass began.
+	free []*fleet.Host
+	// deferred has the tasks that have let the next ones go first, and passed counts them by lane.
+	deferred []deferral
+	passed   map[*queue.Lane]int
+}
+
+// A deferral is a task that is out of its lane until the end of the pass.
+type deferral struct {
+	entry   *queue.Entry
+	lane    *queue.Lane
+	rival   place.Rival // zero if it avoids the free hosts for their failures
+	seconds float64     // its expected length
+}
+
+// fill makes one pass over the queue.
 func (m *Machine) fill(now core.Instant) {
-	m.again = core.Never
+	m.nextPass = core.Never
 	if m.windowFull() {
 		return
 	}
-	emptySince := m.emptySince
-	if len(emptySince) > 0 {
-		m.emptySince = map[*host]core.Instant{}
-	}
-	if len(m.queue.order) == 0 || !slices.ContainsFunc(m.hosts, (*host).ready) && !m.shortWaits() {
+	wasEmpty := m.emptySince
+	m.emptySince = nil
+	if len(m.queue.Lanes()) == 0 {
 		return
 	}
-	m.free = slices.DeleteFunc(append(m.free, m.hosts...), func(h *host) bool { return !h.ready() })
-	m.fills++
-	m.reserveRoom(now)
-	m.promoteOverdue(now)
-	var jobs contest
-	for _, l := range slices.Clone(m.queue.order) {
-		if m.live(l) && m.worthALook(l) && m.open(now, l) {
-			l.passed = 0
-			jobs.enter(l)
+	p := &pass{Machine: m, now: now}
+	for _, h := range m.fleet.Hosts() {
+		if h.Ready() {
+			p.free = append(p.free, h)
 		}
 	}
-	var rest []deferred
-	for l := jobs.next(now); l != nil && !m.windowFull(); l = jobs.next(now) {
-		open := &l.job.open
-		isStale := l.place.id != l.tasks.first().id // a task has come from another lane, and is now the first
-		// A task that was assigned just now may have taken its key or its room.
-		goesOn := isStale || m.blocked(l.place.spec, l.place.parent) || m.mayFindRoom(l) && m.serve(now, l, &rest)
-		if !goesOn && len(jobs) > 1 && !slices.ContainsFunc(m.free, (*host).ready) && !m.shortWaits() {
-			break // to ask each of many jobs in its turn would cost their number squared
+	if !p.mayStartMore() {
+		return
+	}
+	// Reservations come first, or small tasks would take the room that has just come free.
+	p.reserveRoom()
+	p.startOverdue()
+	p.startInTurn()
+	p.settleDeferred(wasEmpty)
+	p.startSmallest()
+	m.fleet.ForgetEstimates()
+}
+
+// mayStartMore reports whether a host has a free slot, or a task may go to a full host.
+func (p *pass) mayStartMore() bool {
+	mayGoAhead := func(l *queue.Lane) bool {
+		return l.Len() > 0 && place.MayGoAhead(l.First().Spec, p.fleet.Model.Length(l.First().Key))
+	}
+	return slices.ContainsFunc(p.free, (*fleet.Host).Ready) || slices.ContainsFunc(p.queue.Lanes(), mayGoAhead)
+}
+
+// request returns the request for an entry of a lane.
+func (m *Machine) request(now core.Instant, l *queue.Lane, e *queue.Entry) *place.Request {
+	r := m.chooser.NewRequest(now, &e.Info, l.Key)
+	r.Deferred = min(e.Deferred, now)
+	return r
+}
+
+// plain returns the cheap request for the first task of a lane; see place.Chooser.Plain.
+func (p *pass) plain(l *queue.Lane) *place.Request { return p.chooser.Plain(&l.First().Info, l.Key) }
+
+// choose chooses a host for the first task of a lane. A rival counts the task as its next, so that
+// not all tasks wait for the same slot.
+func (p *pass) choose(l *queue.Lane, r *place.Request) place.Choice {
+	choice := p.chooser.Choose(r, p.opt.Rand)
+	if rival := choice.Rival.Host; rival != nil {
+		rival.Expect(rival.NeedOf(r.Spec), r.Length)
+	}
+	if choice.Host == nil {
+		p.noteMemoryWait(p.now, l, r)
+	}
+	return choice
+}
+
+// assign takes the entry at an index out of its lane, and proposes that a host gets it.
+func (m *Machine) assign(now core.Instant, l *queue.Lane, i int, r *place.Request, h *fleet.Host, how route) {
+	m.propose(m.start(now, assignment{request: r, host: h, route: how, entry: l.Take(i), lane: l}))
+}
+
+// startOverdue starts the overdue tasks for which there is room, whatever their users' shares are.
+func (p *pass) startOverdue() {
+	var lanes []*queue.Lane
+	for _, l := range p.queue.Lanes() {
+		if l.IsOverdue(p.now) {
+			lanes = append(lanes, l)
 		}
-		if goesOn && l.passed < lookahead && m.open(now, l) {
-			open.sink()
+	}
+	slices.SortStableFunc(lanes, queue.LongerWaiting)
+	for _, l := range lanes {
+		if !p.prepare(p.now, l) || !l.IsOverdue(p.now) || p.yieldsToPriority(l) {
+			continue
+		}
+		r := p.request(p.now, l, l.First())
+		h := p.choose(l, r).Host
+		if h == nil || p.chooser.HasRefused(h, r.Payload()) { // a try there must not use up its turn
+			continue
+		}
+		p.queue.Promote(p.now, l)
+		p.assign(p.now, l, 0, r, h, inTurn)
+	}
+}
+
+// yieldsToPriority reports whether a task of a higher priority can start now, and still goes before the
+// first task of a lane.
+func (p *pass) yieldsToPriority(l *queue.Lane) bool {
+	return slices.ContainsFunc(p.queue.Lanes(), func(other *queue.Lane) bool {
+		if other.Len() == 0 {
+			return false
+		}
+		e := other.First()
+		if !l.First().YieldsTo(p.now, e.Spec.Priority) || p.gates.Blocked(e.Spec, e.Parent) {
+			return false
+		}
+		return p.chooser.AnyAccepts(p.request(p.now, other, e), p.free)
+	})
+}
+
+// startInTurn serves the lanes by fair share among jobs, and by rank within a job.
+func (p *pass) startInTurn() {
+	var contest queue.Contest
+	defer contest.End()
+	for _, l := range slices.Clone(p.queue.Lanes()) {
+		// Where many different needs wait, there is no room for most.
+		if !p.trim(l) || l.Key.Needs != "" && !p.chooser.AnyAccepts(p.plain(l), p.free) {
+			continue
+		}
+		if p.prepare(p.now, l) {
+			contest.Enter(l)
+		}
+	}
+	for l := contest.Next(p.now); l != nil && !p.windowFull(); l = contest.Next(p.now) {
+		// Since the lane was prepared, a task may have come from another lane, or have taken its key.
+		hasChanged := !l.IsWeighed() || p.gates.Blocked(l.First().Spec, l.First().Parent)
+		goesOn := hasChanged || p.mayFindRoom(l) && p.serve(l)
+		if !goesOn && contest.NumJobs() > 1 && !p.mayStartMore() {
+			return // to ask each of many jobs in its turn would cost their number squared
+		}
+		if goesOn && p.passed[l] < lookahead && p.prepare(p.now, l) {
+			contest.Keep(l)
 		} else {
-			open.pop()
+			contest.Drop(l)
 		}
 	}
-	jobs.end()
-	m.fillRest(now, rest, emptySince)
-	m.fillWithSmallest(now)
-	m.free = nil
-	m.forgetEstimates()
 }
 
-// mayFindRoom reports whether a host with a free slot has room for the first task of an open lane. It
+// mayFindRoom reports whether a free host still has room for the needs of a lane's first task. It
 // costs less than a choice among all hosts.
-func (m *Machine) mayFindRoom(l *lane) bool {
-	return l.key.needs == "" || slices.ContainsFunc(m.free, func(h *host) bool { return m.fits(l.place, h) })
+func (p *pass) mayFindRoom(l *queue.Lane) bool {
+	r := p.plain(l)
+	return l.Key.Needs == "" || slices.ContainsFunc(p.free, func(h *fleet.Host) bool { return p.chooser.HasRoom(r, h) })
 }
 
-// serve assigns the first task of a lane, or takes it out of the way of the next. It reports
-// whether it has done either.
-func (m *Machine) serve(now core.Instant, l *lane, rest *[]deferred) bool {
-	p := l.place
-	h, r := m.pick(now, p)
-	if h == nil {
-		m.noteRoomierWait(now, l, p)
-	}
-	if h == nil && r.host == nil && !m.avoids(p) {
+// serve starts a task of a prepared lane, or takes the first out of the way of the next. It returns false
+// if it has done neither.
+func (p *pass) serve(l *queue.Lane) bool {
+	e := l.First()
+	r := p.request(p.now, l, e)
+	choice := p.choose(l, r)
+	switch {
+	case choice.Host != nil:
+		p.startOn(l, r, choice.Host)
+	case choice.Rival.Host != nil:
+		e.Deferred = r.Deferred
+		p.postpone(l, r, choice.Rival, 1)
+	case !p.chooser.AvoidsFreeHost(r):
 		return false
-	}
-	if h != nil && p.n > 0 && p.failures(h).Held {
-		m.assign(now, p, m.takeTrial(l), h)
-		return true
-	}
-	if h != nil && m.isSlowFor(p.parent, h) && m.serveSmallestOn(now, l, h) {
-		return true
-	}
-	switch w := l.take(); {
-	case h != nil:
-		m.assign(now, p, w, h)
-	case r.host == nil && w.apart == "" && (len(w.tried) > 0 || l.key.job.parent.IsZero()):
-		w.apart = fmt.Sprint(w.series, len(w.tried) > 0)
-		w.saved = saveAge(now, l, &w)
-		m.move(w)
-		m.again = min(m.again, now.Add(lookAgain))
-	default:
-		l.passed++
-		if r.host != nil {
-			w.deferred = p.deferred
-		} else if len(w.tried) == 0 { // the tasks behind it are kept from the same members
-			l.passed = lookahead
-		}
-		l.deferred++
-		*rest = append(*rest, deferred{w, l, r, p.length.Seconds})
+	case !e.IsApart() && (len(e.Tried) > 0 || l.Key.Job.Parent.IsZero()):
+		l.Take(0)
+		e.StepAsideForFailures()
+		e.Resume(l.SaveAge(p.now, e))
+		p.push(e)
+		p.passAgainAt(p.now.Add(lookAgain))
+	case len(e.Tried) > 0:
+		p.postpone(l, r, place.Rival{}, 1)
+	default: // the tasks behind it avoid the same hosts
+		p.postpone(l, r, place.Rival{}, lookahead)
 	}
 	return true
 }
 
-// open says whether a lane has a task that may start now, and looks at it.
-func (m *Machine) open(now core.Instant, l *lane) bool {
-	m.sortBySize(l)
-	for {
-		if !m.live(l) {
-			return false
-		}
-		if m.postponeAlert(now, l) {
-			continue
-		}
-		if l.key.keys != "" || !m.keyTaken(l.tasks.first().spec) {
-			break
-		}
-		if !m.backlog.spend(1) {
-			return false
-		}
-		w := l.take()
-		w.keys = keysOf(w.spec)
-		w.saved = saveAge(now, l, &w)
-		m.move(w)
-	}
-	if m.blocked(l.tasks.first().spec, l.tasks.first().parent) || m.awaitsTurn(l.tasks.first()) {
-		return false
-	}
-	l.look(now, m)
-	return true
-}
-
-// assign proposes that a host gets the task that was the first of a lane.
-func (m *Machine) assign(now core.Instant, p *placement, w waiting, h *host) {
-	m.propose(now, p, w, h)
-	m.queue.lanes[p.lane].age = age{turn: now, since: now}
-}
-
-// propose proposes that a host gets a task that was taken out of its lane.
-func (m *Machine) propose(now core.Instant, p *placement, w waiting, h *host) {
-	delete(m.queue.in, w.ticket())
-	t, _ := m.opt.Ledger().Task(w.id)
-	m.put(Propose{m.plan(now, p, w.id, ledger.NextAttempt(t), h, m.reason(p, h))})
-	if p.payload().size > 0 {
-		m.plans[w.id].saved = saveAge(now, m.queue.lanes[p.lane], &w)
-	}
-}
-
-// live drops tasks that wait no more from the head of a lane, and a lane without tasks. It parks those
-// that their schedule holds back. It reports whether a waiting task is now first, which may take several slices.
-func (m *Machine) live(l *lane) bool {
-	for l.tasks.len() > 0 {
-		first := l.tasks.items[0].ticket()
-		t := ledger.OpenTask(m.opt.Ledger(), first.id)
-		queued := t.GetStatus() == ledger.Queued && t.Order == first.order
-		if queued && m.plans[first.id] == nil {
-			run, closed := m.gateIn(l, t)
-			if !closed {
-				return true
+// startOn gives a host the task of a lane that suits it best. That is the first, for which r asks,
+// unless the host is on trial or has a slow link.
+func (p *pass) startOn(l *queue.Lane, r *place.Request, h *fleet.Host) {
+	i := 0
+	if r.N > 0 && r.IsTrialOn(h) {
+		// Bad lines are often adjacent, so the last one says more about the host than the next one would.
+		i = l.LastLine(func(e *queue.Entry) bool {
+			return len(e.Tried) == 0 && !task.HasKeys(e.Spec) && p.waitingRecord(e) != nil
+		})
+	} else if p.chooser.HasSlowLink(h, r.Parent) {
+		if smallest := l.Smallest(queue.ByFiles, p.mayStartOutOfTurn); smallest > 0 {
+			if other := p.request(p.now, l, l.At(smallest)); p.chooser.Accepts(other, h) {
+				i = smallest
+				r = other
 			}
-			if !m.backlog.spend(1) {
-				return false
+		}
+	}
+	p.assign(p.now, l, i, r, h, inTurn)
+}
+
+// postpone takes the first task out of its lane until the end of the pass, and counts it so many times against lookahead.
+func (p *pass) postpone(l *queue.Lane, r *place.Request, rival place.Rival, count int) {
+	if p.passed == nil {
+		p.passed = map[*queue.Lane]int{}
+	}
+	p.passed[l] += count
+	p.deferred = append(p.deferred, deferral{l.Lend(), l, rival, r.Length.Seconds})
+}
+
+// settleDeferred returns the deferred tasks to the queue, except those that must take a slot that is still free.
+// The shortest do the least harm there. WasEmpty is the value of emptySince that the last pass has left.
+func (p *pass) settleDeferred(wasEmpty map[*fleet.Host]core.Instant) {
+	slices.SortStableFunc(p.deferred, func(a, b deferral) int {
+		return cmp.Or(cmp.Compare(b.entry.Spec.Priority, a.entry.Spec.Priority), cmp.Compare(a.seconds, b.seconds))
+	})
+	for _, d := range p.deferred {
+		e := d.entry
+		d.lane.EndLoan()
+		if d.rival.Host != nil && !p.gates.Blocked(e.Spec, e.Parent) {
+			r := p.request(p.now, d.lane, e)
+			if h := p.chooseDespiteRival(r, d.rival, wasEmpty); h != nil {
+				p.propose(p.start(p.now, assignment{request: r, host: h, route: inTurn, entry: e, lane: d.lane}))
+				p.passAgainAt(p.now) // it may have hidden others of its lane
+				continue
 			}
-			m.queue.parked[run] = append(m.queue.parked[run], l.take())
-			continue
 		}
-		if !m.backlog.spend(1) {
-			return false
+		if d.lane.IsMixed() && !e.IsApart() { // it must not hide the tasks of other jobs
+			e.StepAsideForSpeed()
 		}
-		l.take()
-		delete(m.queue.in, first)
+		p.push(e)
+		p.passAgainAt(p.now.Add(lookAgain))
 	}
-	if m.queue.lanes[l.key] == l && l.deferred == 0 {
-		delete(m.queue.lanes, l.key)
-		m.queue.shares.add(l.job, 0, -1)
-		m.queue.order = slices.DeleteFunc(m.queue.order, func(o *lane) bool { return o == l })
+}
+
+// chooseDespiteRival returns the best free host that is not proven slower than a rival, or nil. It records
+// since when each free host has been passed over.
+func (p *pass) chooseDespiteRival(r *place.Request, rival place.Rival, wasEmpty map[*fleet.Host]core.Instant) *fleet.Host {
+	if p.emptySince == nil {
+		p.emptySince = map[*fleet.Host]core.Instant{}
 	}
-	return false
+	hosts := p.chooser.Candidates(r)
+	for _, h := range hosts {
+		since, was := wasEmpty[h]
+		if !was {
+			since = p.now
+		}
+		p.emptySince[h] = since
+	}
+	hosts = slices.DeleteFunc(hosts, func(h *fleet.Host) bool { return p.chooser.IsProvenSlower(r, h, rival, p.emptySince[h]) })
+	return p.chooser.Best(r, hosts, p.opt.Rand)
+}
+
+// noteMemoryWait starts the timer after which a lane's first task accepts a host with too little memory.
+// The timer starts when such a host could run the task. Small tasks may keep that host busy for ever, so
+// it also starts when the task is overdue, or has been overtaken while it lacks only free memory.
+func (m *Machine) noteMemoryWait(now core.Instant, l *queue.Lane, r *place.Request) {
+	if !r.AwaitsMemory() {
+		return
+	}
+	isPassedOver := l.IsOverdue(now) || l.WasOvertaken() && lacksOnlyFreeMemory(r.Spec, m.fleet.Hosts())
+	if !isPassedOver && !m.chooser.AvoidsFreeHostForMemory(r) {
+		return
+	}
+	l.BeginShortWait(now)
+	m.passAgainAt(m.chooser.MemoryDeadline(r))
+	for _, h := range m.fleet.Hosts() {
+		if h.IsUnmeasured(now) {
+			m.passAgainAt(h.Arrived.Add(fleet.ReportWait))
+		}
+	}
+}
+
+// lacksOnlyFreeMemory reports whether one of the hosts would have room for a task but for other programs.
+func lacksOnlyFreeMemory(spec *wire.Spec, hosts []*fleet.Host) bool {
+	return slices.ContainsFunc(hosts, func(h *fleet.Host) bool { return h.LacksOnlyFreeMemory(spec) })
 }

@@ -135,7 +135,7 @@ func TestNothingRestartsTheWaitForAGraceForEver(t *testing.T) {
 		d.apply(down(2, 1))
 		began := d.now
 		wall := d.opt.Wall()
-		d.opt.Wall = func() int64 { return wall + int64(d.now.Sub(began)) }
+		d.wall = func() int64 { return wall + int64(d.now.Sub(began)) }
 		for range 15 {
 			disturb(d)
 			d.after(3 * time.Second)

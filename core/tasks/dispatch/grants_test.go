@@ -6,6 +6,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/tasks/dispatch/grants"
 	"hb/core/wire"
 )
 
@@ -26,13 +27,13 @@ func TestAGrantIsRepeatedUntilTheRunnerHoldsIt(t *testing.T) {
 	d := out(t)
 	d.want("grant 1 to 1;")
 	for range 3 {
-		d.after(Resend - 1)
+		d.after(grants.Resend - 1)
 		d.want("")
 		d.after(1)
 		d.want("grant 1 to 1;")
 	}
 	d.heldBy(1, 1, d.fence(1))
-	d.after(10 * Resend)
+	d.after(10 * grants.Resend)
 	d.want("")
 }
 
@@ -48,13 +49,13 @@ func TestAGrantTellsTheRunnerEverything(t *testing.T) {
 
 func TestAReportThatLacksAGrantBringsItAgain(t *testing.T) {
 	d := out(t)
-	d.after(Resend / 2)
+	d.after(grants.Resend / 2)
 	d.heldBy(1, 1) // it was perhaps under way when the grant came
 	d.want("")
-	d.after(Resend / 2)
+	d.after(grants.Resend / 2)
 	d.want("grant 1 to 1;")
 	d.heldBy(1, 1, d.fence(1))
-	d.after(3 * Resend)
+	d.after(3 * grants.Resend)
 	d.heldBy(1, 1) // and then the runner forgot it
 	d.want("grant 1 to 1;")
 }
@@ -62,7 +63,7 @@ func TestAReportThatLacksAGrantBringsItAgain(t *testing.T) {
 func TestAGrantEndsWithItsResult(t *testing.T) {
 	d := out(t)
 	d.apply(finish(1, d.fence(1), &wire.Result{}))
-	d.after(10 * Resend)
+	d.after(10 * grants.Resend)
 	d.want("")
 }
 
@@ -74,10 +75,10 @@ func TestACancelledTaskIsKilledUntilItEnds(t *testing.T) {
 	d.want("kill 1 on 1;")
 	d.heldBy(1, 1, f)
 	d.want("")
-	d.after(Resend)
+	d.after(grants.Resend)
 	d.want("kill 1 on 1;")
 	d.apply(finish(1, f, &wire.Result{Cancelled: true}))
-	d.after(10 * Resend)
+	d.after(10 * grants.Resend)
 	d.want("")
 }
 
@@ -119,7 +120,7 @@ func TestAReportOfAnEarlierRunIsStale(t *testing.T) {
 	d := out(t)
 	d.apply(up(1, 2))
 	d.heldBy(1, 1, d.fence(1))
-	d.after(Resend)
+	d.after(grants.Resend)
 	d.want("grant 1 to 1;")
 }
 
@@ -147,7 +148,7 @@ func TestARequeueThatIsLostIsProposedAgain(t *testing.T) {
 	d.settle()
 	d.apply(down(2, 1))
 	d.want("requeue 1;")
-	d.after(ReplanAfter - 1)
+	d.after(grants.ProposeAgainAfter - 1)
 	d.want("")
 	d.after(1)
 	d.want("requeue 1;")
@@ -195,7 +196,7 @@ func TestAPlanThatTheLogDroppedIsMadeAgain(t *testing.T) {
 	d.want("assign 1 to 1;")
 	d.do(Dropped{[]*wire.Command{d.seen[0].(Propose).Command}})
 	d.want("assign 1 to 1;")
-	d.after(ReplanAfter)
+	d.after(grants.ProposeAgainAfter)
 	d.want("assign 1 to 1;") // it never came back
 	d.settle()
 	if d.on(1) != 1 {
@@ -219,14 +220,14 @@ func TestAnAssignThatComesTooLateDoesNoHarm(t *testing.T) {
 	d := newDesk(t, 2)
 	d.submit(1, job())
 	first := d.seen[0].(Propose).Command
-	d.after(ReplanAfter)
+	d.after(grants.ProposeAgainAfter)
 	second := d.seen[0].(Propose).Command
 	d.apply(first, second)
 	if got := len(d.task(1).Attempts); got != 1 || d.on(1) != 1 {
 		t.Fatalf("%d attempts", got)
 	}
-	if h := d.byID[1]; h.open != 1 || len(h.plans) != 0 {
-		t.Fatalf("%d open and %d planned are counted", h.open, len(h.plans))
+	if h := d.fleet.Host(1); len(h.Runs) != 1 || len(h.Plans) != 0 {
+		t.Fatalf("%d open and %d planned are counted", len(h.Runs), len(h.Plans))
 	}
 }
 
@@ -349,7 +350,7 @@ func TestANewLeaderKeepsWhatRemainsOfABackOff(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			d := newDesk(t, 1)
-			d.opt.Wall = func() int64 { return int64(d.now) }
+			d.wall = func() int64 { return int64(d.now) }
 			s := job()
 			s.Retries = 9
 			d.add(1, s)

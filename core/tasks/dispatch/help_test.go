@@ -19,15 +19,22 @@ type desk struct {
 	*Machine
 	state   *ledger.State
 	now     core.Instant
-	seen    []Effect // of the last step
-	refused int      // of its assignments
+	seen    []Effect     // of the last step
+	refused int          // of its assignments
+	wall    func() int64 // the cluster's clock
 }
 
 // newDesk leads a cluster of members 1 to len(slots), which have reported that
 // many slots; -1: not reported.
 func newDesk(t *testing.T, slots ...int) *desk {
 	d := &desk{T: t, state: ledger.New(core.ClusterID{1}, "test")}
-	d.Machine = New(Options{Self: 1, Ledger: func() *ledger.State { return d.state }, Rand: rand.New(rand.NewPCG(1, 2))})
+	d.wall = func() int64 { return d.state.Wall() }
+	d.Machine = New(Options{
+		Self:   1,
+		Ledger: func() *ledger.State { return d.state },
+		Wall:   func() int64 { return d.wall() },
+		Rand:   rand.New(rand.NewPCG(1, 2)),
+	})
 	for i := range slots {
 		d.apply(up(uint64(i+1), 1))
 	}
@@ -38,6 +45,16 @@ func newDesk(t *testing.T, slots ...int) *desk {
 		}
 	}
 	return d
+}
+
+// checkStarts makes the dispatcher check that its grants start. It takes the lead anew for that.
+func (d *desk) checkStarts(finishing func(core.Fence) bool) {
+	hosts := d.fleet.Hosts()
+	d.opt.Finishing = finishing
+	d.do(Led{})
+	for _, h := range hosts {
+		d.do(Heard{Node: h.ID, Load: h.Load, Known: h.Known})
+	}
 }
 
 // do takes a step.

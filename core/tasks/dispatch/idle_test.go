@@ -9,6 +9,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/tasks/dispatch/fleet"
 	"hb/core/wire"
 )
 
@@ -41,7 +42,7 @@ func longestIdle(t *testing.T, seed uint64, names int, broken bool) (longest tim
 			a := ledger.OpenAttempt(task)
 			f, r := core.Fence(a.Fence), took(time.Duration(int64(d.now)-a.GrantedNanos))
 			if ends[f] == 0 {
-				ends[f], idle[a.Node] = d.now.Add(inTime(scale*slowness[a.Node]*(1+luck.Float64()))), 0
+				ends[f], idle[a.Node] = d.now.Add(fleet.Duration(scale*slowness[a.Node]*(1+luck.Float64()))), 0
 			}
 			r.CpuNanos = (r.EndedNanos - r.StartedNanos) * int64(seed%2)
 			if broken && a.Node == members {
@@ -54,7 +55,7 @@ func longestIdle(t *testing.T, seed uint64, names int, broken bool) (longest tim
 		}
 		for id := 1; id <= members; id++ {
 			idle[id] += time.Second
-			if len(d.state.OpenOn(core.NodeID(id))) >= 2 || d.state.Waiting() == d.queue.aside.len() {
+			if len(d.state.OpenOn(core.NodeID(id))) >= 2 || d.state.Waiting() == d.backingOff() {
 				idle[id] = 0
 			}
 			longest = max(longest, idle[id])
@@ -89,4 +90,14 @@ func TestNoTaskWaitsBesideAFreeSlotForLongerThanTheManualSays(t *testing.T) {
 			t.Errorf("%s: the longest wait is %v, which does not test the limit", name, longest)
 		}
 	}
+}
+
+// backingOff returns how many queued tasks are set aside.
+func (d *desk) backingOff() (n int) {
+	for _, t := range d.state.QueuedTasks() {
+		if _, isAside := d.queue.AsideUntil(core.TaskID(t.Id)); isAside {
+			n++
+		}
+	}
+	return n
 }

@@ -6,6 +6,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/tasks/dispatch/grants"
 	"hb/core/wire"
 )
 
@@ -77,7 +78,7 @@ func TestATaskThatRunsOnceIsNotTakenFromAMemberThatIsBeingStopped(t *testing.T) 
 		d.submit(1, once)
 		d.settle()
 		d.apply(stopped)
-		d.after(stopGrace - time.Second)
+		d.after(grants.StopGrace - time.Second)
 		d.want("")
 		if told {
 			d.apply(finish(1, d.fence(1), &wire.Result{Signal: 15, Cancelled: true}))

@@ -62,7 +62,7 @@ func BenchmarkManyWaitForOne(b *testing.B) {
 		m.Step(0, Led{})
 		b.StartTimer()
 		m.Step(0, Applied{apply(finish(1, fence, &wire.Result{}))})
-		if has := len(m.queue.in) + len(m.plans); has != many {
+		if has := m.queue.Len() + m.fleet.NumPlans(); has != many {
 			b.Fatalf("the dispatcher has %d", has)
 		}
 	}

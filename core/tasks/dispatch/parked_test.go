@@ -6,12 +6,13 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/tasks/dispatch/queue"
 	"hb/core/wire"
 )
 
 // Beyond maxJobs the runs share a lane, which is ordered by the time of their submission.
 func TestQueuedRunsEndAlthoughTheClockWasSetBack(t *testing.T) {
-	const runs = maxJobs + 4
+	const runs = queue.MaxJobs + 4
 	d := stocked(t, "cpus=8 mem=32G")
 	sc := &wire.Schedule{Name: "s", Cron: "@daily", Overlap: ledger.OverlapQueue, CatchUp: ledger.CatchUpOnce, Spec: job()}
 	sc.Spec.Array = 2

@@ -10,6 +10,8 @@ import (
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/consensus/ledger/directory"
+	"hb/core/tasks/dispatch/fleet"
+	"hb/core/tasks/dispatch/grants"
 	"hb/core/wire"
 )
 
@@ -53,11 +55,11 @@ func TestPoolThatKeepsItsReservationLeavesTheMembersTheirs(t *testing.T) {
 	d := pooled(t, core.FeaturesNow)
 	d.join(2, 8, "cpus=8")
 	d.overtake(1, d.inSpot("cpus=8"), d.inSpot("cpus=1"))
-	if got := d.reservationIn("spot").task.id; got != tid(1) {
+	if got := d.reservationIn("spot").Task.ID; got != tid(1) {
 		t.Fatalf("the worker is kept for %v, want %v", got, tid(1))
 	}
 	d.overtake(11, d.needing("cpus=8"), d.needing("cpus=1"))
-	if got := d.reservationIn("").task.id; got != tid(11) {
+	if got := d.reservationIn("").Task.ID; got != tid(11) {
 		t.Errorf("the member is kept for %v, want %v", got, tid(11))
 	}
 }
@@ -81,7 +83,7 @@ func TestSlotsInAPoolDoNotCountAgainstTheUserElsewhere(t *testing.T) {
 func TestWorkersSizeDoesNotMergeTheLanesOfMembers(t *testing.T) {
 	d := pooled(t, core.FeaturesNow)
 	d.join(2, 8, "cpus=4096")
-	if small, large := d.needClass(d.needing("cpus=1")), d.needClass(d.needing("cpus=7")); small == large {
+	if small, large := d.queue.NeedClass(d.needing("cpus=1")), d.queue.NeedClass(d.needing("cpus=7")); small == large {
 		t.Errorf("tasks for 1 and 7 of a member's 8 processors both have the class %q, want two classes", small)
 	}
 }
@@ -90,14 +92,14 @@ func TestInventedAttemptsGetFewOrdersAndAllInTurn(t *testing.T) {
 	d := pooled(t, core.FeaturesNow)
 	d.join(2, 8, "")
 	report := Held{Node: 2, Instance: 1}
-	for i := range 10 * maxStrayKills {
+	for i := range 10 * grants.MaxStrayKills {
 		report.Fences = append(report.Fences, core.NewFence(1, i))
 	}
 	killed := map[uint64]bool{}
 	for range 10 {
 		effects := d.do(report)
-		if len(effects) > maxStrayKills {
-			t.Fatalf("one report got %d orders, want at most %d", len(effects), maxStrayKills)
+		if len(effects) > grants.MaxStrayKills {
+			t.Fatalf("one report got %d orders, want at most %d", len(effects), grants.MaxStrayKills)
 		}
 		for _, f := range effects {
 			killed[f.(Kill).Kill.Fence] = true
@@ -120,8 +122,14 @@ func TestWorkersThatLeftAreDropped(t *testing.T) {
 		d.apply(leave, cancel(int(id)))
 		d.settle()
 	}
-	if len(d.hosts) != 4 || len(d.byID) != 4 {
-		t.Errorf("the dispatcher has %d hosts, %d by ID; want the member and 3 that left", len(d.hosts), len(d.byID))
+	byID := 0
+	for id := range core.NodeID(30) {
+		if d.fleet.Host(id) != nil {
+			byID++
+		}
+	}
+	if len(d.fleet.Hosts()) != 4 || byID != 4 {
+		t.Errorf("the dispatcher has %d hosts, %d by ID; want the member and 3 that left", len(d.fleet.Hosts()), byID)
 	}
 }
 
@@ -141,7 +149,7 @@ func TestLargeNeedsOfAPoolsOpenAttemptsAreBounded(t *testing.T) {
 	d.submit(1, &wire.Spec{Name: "job", Pool: "spot", Array: 300})
 	d.settle()
 	planned := len(d.state.OpenGrants())
-	if want := maxLargeNeeds/largeSize(things(t, greedyNeed())) + 1; planned != want {
+	if want := fleet.MaxLargeNeeds/fleet.LargeSize(things(t, greedyNeed())) + 1; planned != want {
 		t.Errorf("%d attempts are planned, want %d", planned, want)
 	}
 }
@@ -165,7 +173,7 @@ func TestLeaderSlowsAPoolThatFillsRecordsWhichAreNotTrimmed(t *testing.T) {
 	if attempts < 250 || attempts > 300 {
 		t.Fatalf("the worker got %d attempts at once, want about 270, for 16 MiB", attempts)
 	}
-	d.after(largePause + time.Second)
+	d.after(fleet.LargePause + time.Second)
 	d.apply(cancel(9)) // any entry tells the time
 	if first, second := giveBack(), giveBack(); !first || second {
 		t.Errorf("after a pause the worker got an attempt: %t, and another: %t; want only the first", first, second)

@@ -7,6 +7,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/tasks/dispatch/task"
 	"hb/core/wire"
 )
 
@@ -21,15 +22,14 @@ const (
 
 // HeldBack returns the members that are failing a job.
 func (m *Machine) HeldBack(now core.Instant) (list []*wire.TaskProblem) {
-	for _, f := range slices.Backward(m.failures.Findings(now)) {
-		h, job, task := m.byID[f.Last.Member], f.Job.Name, f.Last.Task.String()
-		if !m.isFailing(now, h, f.Job, f.Last.Spec) {
-			continue
-		}
+	for _, f := range m.chooser.Failures(now, maxProblems) {
+		h := m.fleet.Host(f.Last.Member)
+		job := f.Job.Name
+		name := f.Last.Task.String()
 		if t, ok := m.opt.Ledger().Task(f.Last.Task); ok {
-			task = ledger.Name(t)
+			name = ledger.Name(t)
 		} else if !f.Job.List.IsZero() {
-			task = f.Job.List.String()
+			name = f.Job.List.String()
 		}
 		if f.Job.Schedule != "" {
 			job = "schedule " + f.Job.Schedule
@@ -38,10 +38,8 @@ func (m *Machine) HeldBack(now core.Instant) (list []*wire.TaskProblem) {
 		if f.Proven {
 			verdict = "while the command starts on other members"
 		}
-		what := fmt.Sprintf("%s failed %d tasks of %s in a row (%s), %s", h.name, f.Failures, job, f.Last.Failure, verdict)
-		if list = append(list, &wire.TaskProblem{Kind: "member-fails", Task: task, Node: h.name, Name: f.Job.Name, What: what, Unproven: !f.Proven}); len(list) == maxProblems {
-			break
-		}
+		what := fmt.Sprintf("%s failed %d tasks of %s in a row (%s), %s", h.Name, f.Failures, job, f.Last.Failure, verdict)
+		list = append(list, &wire.TaskProblem{Kind: "member-fails", Task: name, Node: h.Name, Name: f.Job.Name, What: what, Unproven: !f.Proven})
 	}
 	return list
 }
@@ -51,16 +49,16 @@ func (m *Machine) HeldBack(now core.Instant) (list []*wire.TaskProblem) {
 func (m *Machine) Stalled() (elements []string) {
 	l, seen, until := m.opt.Ledger(), map[core.TaskID]bool{}, m.opt.Wall()-int64(LongWait)
 	for _, t := range l.QueuedTasks() {
-		if t.N == 0 || came(t) > until || seen[core.TaskID(t.Parent)] {
+		if t.N == 0 || task.ReadyAt(t) > until || seen[core.TaskID(t.Parent)] {
 			continue
 		}
-		if t.Spec.Turns != nil || m.isGated(t) && !m.awaitsFiles(t) {
+		if t.Spec.Turns != nil || m.gates.IsParked(t) && !m.gates.AwaitsFiles(t) {
 			continue
 		}
 		id := core.TaskID(t.Parent)
 		seen[id] = true
 		parent, _ := l.Task(id)
-		stalled := l.Running(id)+m.flying[id] == 0 || t.Target != 0 || t.Spec.Exclusive != ""
+		stalled := m.gates.RunningElements(id) == 0 || t.Target != 0 || t.Spec.Exclusive != ""
 		if stalled && (len(elements) < maxStalled || parent.GetSchedule() != "" && len(elements) < maxProblems) {
 			elements = append(elements, ledger.Name(t))
 		}
@@ -82,8 +80,8 @@ func (m *Machine) Problems(now core.Instant) []*wire.TaskProblem {
 			continue
 		}
 		p := &wire.TaskProblem{Kind: "task-lost", Task: ledger.Name(t), Node: core.NodeID(last.Node).String()}
-		if h := m.byID[core.NodeID(last.Node)]; h != nil {
-			p.Node = h.name
+		if h := m.fleet.Host(core.NodeID(last.Node)); h != nil {
+			p.Node = h.Name
 		}
 		p.What = fmt.Sprintf("task %s (%s) was lost %d times in a row, last on %s", p.Task, t.Spec.Name, n, p.Node)
 		if last.Result.GetUnstarted() {

@@ -10,6 +10,9 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/tasks/dispatch/place"
+	"hb/core/tasks/dispatch/queue"
+	"hb/core/tasks/dispatch/task"
 	"hb/core/wire"
 )
 
@@ -50,12 +53,14 @@ func (d *desk) needing(words string) *wire.Spec {
 	return s
 }
 
-// reservationIn returns the oldest reservation of a pool, or the zero value.
-func (d *desk) reservationIn(pool string) *reservation {
-	if all := d.poolNamed(pool).reservations; len(all) > 0 {
-		return all[0]
+// reservationIn returns the oldest reservation of a pool, or an empty one.
+func (d *desk) reservationIn(name string) *place.Reservation {
+	for _, pool := range d.fleet.Pools() {
+		if all := d.chooser.Reservations(pool); pool.Name == name && len(all) > 0 {
+			return all[0]
+		}
 	}
-	return &reservation{}
+	return &place.Reservation{Task: &task.Info{}}
 }
 
 // busy keeps so many tasks of a kind waiting, each of which runs for a while.
@@ -113,8 +118,8 @@ func TestABigTaskBeginsOnceAllHasEndedThatRanWhenAMemberWasKeptForIt(t *testing.
 			for d.on(1) == 0 && d.now < core.Instant(10*time.Minute) {
 				small.second()
 			}
-			if waited, limit := d.now.Sub(submitted), patience+small.lasts+3*time.Second; waited < patience || waited > limit {
-				t.Errorf("it begins after %v, want from %v to %v", waited, patience, limit)
+			if waited, limit := d.now.Sub(submitted), queue.Patience+small.lasts+3*time.Second; waited < queue.Patience || waited > limit {
+				t.Errorf("it begins after %v, want from %v to %v", waited, queue.Patience, limit)
 			}
 		})
 	}
@@ -128,7 +133,7 @@ func TestWhoIsAskedSaysForWhomAMemberIsKept(t *testing.T) {
 		d.settle()
 	}
 	small := d.needing("mem=8G")
-	for n := 2; n < 100 && d.reservationIn("").host == nil; n++ {
+	for n := 2; n < 100 && d.reservationIn("").Host == nil; n++ {
 		if d.submit(n, small); n == 5 { // there is room for four
 			d.submit(1, d.needing("mem=20G"))
 		}
@@ -212,10 +217,10 @@ func BenchmarkATaskThatEndsWhileManyWait(b *testing.B) {
 
 // checkKeptForOwnLane lets a large task wait until a member is kept for it, and takes it out of its
 // lane. After putBack, the member must be kept for that task, and from others.
-func checkKeptForOwnLane(t *testing.T, putBack func(*Machine, waiting)) {
+func checkKeptForOwnLane(t *testing.T, putBack func(*Machine, *queue.Entry)) {
 	d := stocked(t, "cpus=8 mem=32G")
 	small := d.needing("mem=8G")
-	for n := 2; n < 100 && d.reservationIn("").host == nil; n++ {
+	for n := 2; n < 100 && d.reservationIn("").Host == nil; n++ {
 		if d.submit(n, small); n == 5 { // there is room for four
 			d.submit(1, d.needing("mem=20G"))
 		}
@@ -227,44 +232,44 @@ func checkKeptForOwnLane(t *testing.T, putBack func(*Machine, waiting)) {
 		d.after(time.Second)
 		d.settle()
 	}
-	if d.reservationIn("").host == nil {
+	if d.reservationIn("").Host == nil {
 		t.Fatal("no member is kept for it")
 	}
-	before := d.queue.lanes[d.reservationIn("").lane]
-	w := before.take()
-	if d.live(before) {
+	before := d.queue.Lane(d.reservationIn("").Lane)
+	e := before.Take(0)
+	if d.trim(before) {
 		t.Fatal("there are more like it")
 	}
-	putBack(d.Machine, w)
-	after := d.queue.lanes[d.reservationIn("").lane]
-	h := d.reservationIn("").host
-	if after == nil || after == before || d.reservationAgainst(after.place, h, after.place.spec.Need) != nil {
+	putBack(d.Machine, e)
+	res := d.reservationIn("")
+	after := d.queue.Lane(res.Lane)
+	if after == nil || after == before || !d.chooser.MayKeep(d.now, d.request(d.now, after, e), res.Host) {
 		t.Error("the member is kept from the task for which it is kept")
 	}
-	if d.reservationAgainst(&placement{waiting: waiting{spec: small}}, h, small.Need) == nil {
+	if d.chooser.MayKeep(d.now, d.chooser.Plain(&task.Info{Spec: small}, task.Lane{}), res.Host) {
 		t.Error("the member is not kept from another task")
 	}
 }
 
 // While a task waits for a better member, its lane is made anew each time that it is looked at.
 func TestAMemberStaysKeptForTheTasksOfALaneThatIsMadeAnew(t *testing.T) {
-	checkKeptForOwnLane(t, func(m *Machine, w waiting) { m.queue.push(w) })
+	checkKeptForOwnLane(t, func(m *Machine, e *queue.Entry) { m.queue.Push(e) })
 }
 
 // A task whose grant was refused pauses, and may then belong to another lane.
 func TestAMemberStaysKeptForATaskThatReturnsToAnotherLane(t *testing.T) {
-	checkKeptForOwnLane(t, func(m *Machine, w waiting) {
-		w.apart = "another"
-		m.queue.aside.push(w)
-		m.wake(w.until)
+	checkKeptForOwnLane(t, func(m *Machine, e *queue.Entry) {
+		e.StepAsideForFailures()
+		m.queue.SetAside(e, 0)
+		m.wake(0)
 	})
 }
 
 func TestAKeptMemberRunsWhatDoesNotNeedTheScarceThing(t *testing.T) {
 	d := stocked(t, "gpu=2 lic=2")
 	d.overtake(1, d.needing("gpu=2"), d.needing("gpu=1"))
-	if r := d.reservationIn(""); r.task.id != tid(1) {
-		t.Fatalf("the member is kept for %v, want %v", r.task.id, tid(1))
+	if r := d.reservationIn(""); r.Task.ID != tid(1) {
+		t.Fatalf("the member is kept for %v, want %v", r.Task.ID, tid(1))
 	}
 	d.wantPlaced(4, job(), 1)
 	d.wantPlaced(5, d.needing("lic=1"), 1)
@@ -283,13 +288,16 @@ func TestNoKeyIsKeptForARunThatWaitsForAnEarlierOne(t *testing.T) {
 		d.settle()
 	}
 	d.after(time.Second)
-	later := slices.IndexFunc(d.queue.order, func(l *lane) bool { return l.place.parent == core.TaskID{0: 2} })
+	later := slices.IndexFunc(d.queue.Lanes(), func(l *queue.Lane) bool { return l.First().Parent == core.TaskID{0: 2} })
 	if later < 0 {
 		t.Fatal("the second run has no lane, want one")
 	}
-	l := d.queue.order[later]
-	l.age.overtaken = 2 * maxOvertaken
-	if d.deservesRoom(d.now.Add(time.Hour), l, d.hosts) {
+	l := d.queue.Lanes()[later]
+	for !l.IsStarving() {
+		d.queue.CountOvertaken(d.now, queue.Start{Spec: job()}, func(*task.Info) bool { return true })
+	}
+	p := &pass{Machine: d.Machine, now: d.now.Add(time.Hour)}
+	if p.deservesRoom(l, d.fleet.Hosts()) {
 		t.Error("deservesRoom = true for the second run, want false while the first is open")
 	}
 }

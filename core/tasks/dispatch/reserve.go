@@ -8,195 +8,205 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/tasks/dispatch/fleet"
+	"hb/core/tasks/dispatch/place"
+	"hb/core/tasks/dispatch/queue"
+	"hb/core/tasks/dispatch/task"
+	"hb/core/wire"
 )
 
-// This file decides which tasks get a reservation, and on which hosts.
+// This file decides which tasks get a reservation, and when they lose it. Each pool has reservations of its own.
 
-const (
-	// searchEvery is how often all hosts with a free slot are considered for reservations. In between, only
-	// those on which a task has just ended are.
-	searchEvery = time.Second
-	// secondMargin is added to twice the expected wait for room. After that, a second host may be reserved.
-	secondMargin = 10 * time.Second
-)
+// searchEvery is how often all hosts with a free slot are considered for reservations. In between, only
+// those on which a task has just ended are.
+const searchEvery = time.Second
 
-// reserveRoom reviews the reservations and makes new ones. It must precede the placing of tasks, or
-// small ones would take the room that has just come free.
-func (m *Machine) reserveRoom(now core.Instant) {
-	hosts := m.freed
-	if now >= m.nextSearch {
-		hosts = append(hosts, m.free...)
-		m.nextSearch = now.Add(searchEvery)
+// reserveRoom reviews the reservations and makes new ones.
+func (p *pass) reserveRoom() {
+	hosts := map[*fleet.Pool][]*fleet.Host{}
+	for h := range p.freed { // in any order, because only the existence of a fitting host counts
+		hosts[h.Pool] = append(hosts[h.Pool], h)
 	}
-	for _, pool := range m.pools {
-		m.reviewReservations(now, pool)
-		inPool := slices.DeleteFunc(slices.Clone(hosts), func(h *host) bool { return h.pool != pool })
-		if len(inPool) > 0 {
-			m.reserveIn(now, pool, inPool)
+	clear(p.freed)
+	if p.now >= p.nextSearch {
+		p.nextSearch = p.now.Add(searchEvery)
+		for _, h := range p.free {
+			hosts[h.Pool] = append(hosts[h.Pool], h)
 		}
 	}
-	for _, h := range m.freed {
-		h.isFreed = false
+	for _, pool := range p.fleet.Pools() {
+		for _, res := range p.chooser.Reservations(pool) {
+			if !p.isWanted(res) || !p.review(res) {
+				p.chooser.Cancel(res)
+			}
+		}
+		if len(hosts[pool]) > 0 {
+			p.reserveIn(pool, hosts[pool])
+		}
 	}
-	m.freed = nil
 }
 
-// noteFreed records that a task has left a host.
-func (m *Machine) noteFreed(h *host) {
-	if !h.isFreed {
-		h.isFreed = true
-		m.freed = append(m.freed, h)
+// isWanted reports whether the task of a reservation still waits, and could start on its host.
+func (p *pass) isWanted(res *place.Reservation) bool {
+	t := ledger.OpenTask(p.opt.Ledger(), res.Task.ID)
+	if t.GetStatus() != ledger.Queued || p.fleet.Plan(res.Task.ID) != nil {
+		return false
 	}
+	if p.gates.IsParked(t) || p.gates.AwaitsEarlierRun(res.Task.Parent) {
+		return false
+	}
+	return p.chooser.MayKeep(p.now, p.chooser.NewRequest(p.now, res.Task, res.Lane), res.Host)
+}
+
+// review updates a reservation. It returns false if the reservation must end.
+func (p *pass) review(res *place.Reservation) bool {
+	l := p.queue.Lane(res.Lane)
+	if l == nil {
+		return true // the task is on its way to another lane
+	}
+	if l.Len() > 0 && l.First().ID != res.Task.ID { // only the first task could use the room
+		return false
+	}
+	if p.now >= res.Expires() {
+		l.NoteExpiry(p.now)
+		res.Renew(p.now, l.Expiries())
+	}
+	if !res.Review(p.now) {
+		return false
+	}
+	p.passAgainAt(res.Expires())
+	return !res.Task.Spec.Leased() || p.reserveKeys(res, l)
+}
+
+// reserveKeys keeps the keys of a task from others while its host has room. Their holders may never
+// end, so it returns false after a while, which is twice as long each time.
+func (p *pass) reserveKeys(res *place.Reservation, l *queue.Lane) bool {
+	if !p.chooser.HasRoom(p.chooser.Plain(res.Task, res.Lane), res.Host) {
+		res.KeysUntil = 0
+		return true
+	}
+	res.KeysUntil = max(cmp.Or(res.KeysUntil, p.now.Add(l.KeyHold())), p.keyDue(res.Task.Spec))
+	if p.now >= res.KeysUntil {
+		l.NoteLapse(p.now)
+		return false
+	}
+	p.passAgainAt(res.KeysUntil)
+	return true
+}
+
+// keyDue returns when the holder of a task's exclusive key has run twice as long as expected. It returns 0
+// if there is no holder or no estimate.
+func (p *pass) keyDue(spec *wire.Spec) core.Instant {
+	holder, held := p.opt.Ledger().Holder(spec.Exclusive)
+	if !held {
+		return 0
+	}
+	g := p.grants.Of(core.TaskID(holder.Id))
+	if g == nil || g.Host == nil {
+		return 0
+	}
+	length := p.fleet.Model.Length(g.Key)
+	if !fleet.InSeconds(length) {
+		return 0
+	}
+	return g.Since.Add(2 * fleet.Duration(g.Host.Seconds(length)))
 }
 
 // reserveIn makes a reservation in a pool for each job's oldest task that deserves one, and could use one of the
 // given hosts. A task waits while an older one of its job has a reservation, unless that has taken too long.
-func (m *Machine) reserveIn(now core.Instant, pool *pool, hosts []*host) {
-	served := map[*jobShare]int64{} // when the oldest task with such a reservation came
-	for _, r := range pool.reservations {
-		if l := m.queue.lanes[r.lane]; l != nil && !r.allowsSecond(now) {
-			served[l.job] = min(cmp.Or(served[l.job], math.MaxInt64), r.task.came)
+func (p *pass) reserveIn(pool *fleet.Pool, hosts []*fleet.Host) {
+	served := map[task.Job]int64{} // the ReadyAt of the oldest task with such a reservation
+	for _, res := range p.chooser.Reservations(pool) {
+		if p.queue.Lane(res.Lane) != nil && !p.chooser.AllowsSecond(p.now, res) {
+			served[res.Lane.Job] = min(cmp.Or(served[res.Lane.Job], math.MaxInt64), res.Task.ReadyAt)
 		}
 	}
-	var oldest []*lane // one for each job
-	for _, l := range m.queue.order {
-		if l.age.overtaken == 0 || l.tasks.len() == 0 {
+	var oldest []*queue.Lane // one for each job
+	for _, l := range p.queue.Lanes() {
+		if !l.WasOvertaken() || l.Len() == 0 {
 			continue
 		}
-		if first := l.tasks.items[0]; l.shortSince == 0 && lacksOnlyFreeMemory(first.spec, hosts) {
-			m.noteRoomierWait(now, l, m.placementIn(now, l.key, *first)) // it can reserve a host with too little memory only after this wait
+		first := l.First()
+		if l.ShortSince() == 0 && lacksOnlyFreeMemory(first.Spec, hosts) {
+			p.noteMemoryWait(p.now, l, p.request(p.now, l, first)) // it can reserve a host with too little memory only after this wait
 		}
-		if came, isServed := served[l.job]; isServed && came <= l.tasks.items[0].came {
+		if readyAt, isServed := served[l.Key.Job]; isServed && readyAt <= first.ReadyAt {
 			continue
 		}
-		i := slices.IndexFunc(oldest, func(other *lane) bool { return other.job == l.job })
-		if i >= 0 && oldest[i].tasks.first().came <= l.tasks.first().came || !m.deservesRoom(now, l, hosts) {
-			continue
-		}
-		if i >= 0 {
+		i := slices.IndexFunc(oldest, func(other *queue.Lane) bool { return other.Key.Job == l.Key.Job })
+		hasOlder := i >= 0 && oldest[i].First().ReadyAt <= first.ReadyAt
+		switch {
+		case hasOlder || !p.deservesRoom(l, hosts):
+		case i >= 0:
 			oldest[i] = l
-		} else {
+		default:
 			oldest = append(oldest, l)
 		}
 	}
-	slices.SortStableFunc(oldest, longerWaiting)
+	slices.SortStableFunc(oldest, queue.LongerWaiting)
 	for _, l := range oldest {
-		m.reserve(now, pool, l)
+		res := p.chooser.NewReservation(p.request(p.now, l, l.First()), pool, l.Cutoff(), l.Expiries())
+		if res != nil && p.review(res) {
+			p.chooser.Add(res)
+		}
 	}
-}
-
-// allowsSecond reports whether r has lasted so long that its job may reserve another host. To limit a job
-// to two hosts, it reports false if the job has another reservation.
-func (r *reservation) allowsSecond(now core.Instant) bool {
-	isSibling := func(other *reservation) bool { return other != r && other.lane.job == r.lane.job }
-	return now >= r.secondAt && !slices.ContainsFunc(r.host.pool.reservations, isSibling)
 }
 
 // deservesRoom reports whether one of the hosts is to be reserved for the first task of a lane. A task that
 // needs more than a slot deserves that when it is overdue, or sooner if no other user who waits
 // has fewer slots. One with keys does when going first has not helped, because a key and a slot,
 // or two keys, were never free at once.
-func (m *Machine) deservesRoom(now core.Instant, l *lane, hosts []*host) bool {
-	first := l.tasks.first()
-	needsKeys := first.spec.Leased() && l.age.overtaken >= 2*maxOvertaken && m.overdue(now, l)
-	if !needsKeys && !m.needsRoom(l) {
+func (p *pass) deservesRoom(l *queue.Lane, hosts []*fleet.Host) bool {
+	first := l.First()
+	needsKeys := first.Spec.Leased() && l.IsStarving() && l.IsOverdue(p.now)
+	if !needsKeys && !p.needsRoom(first.Spec) {
 		return false
 	}
 	// By the offers, a task that lacks only free memory has its turn already.
-	isPatient := now.Sub(first.since) < patienceOf(first.spec)
-	if isPatient && l.shortSince == 0 && !lacksOnlyFreeMemory(first.spec, hosts) {
+	isPatient := p.now.Sub(first.Since) < queue.PatienceOf(first.Spec)
+	if isPatient && l.ShortSince() == 0 && !lacksOnlyFreeMemory(first.Spec, hosts) {
 		return false
 	}
-	plain := m.plainPlacement(l.key, first)
-	if !slices.ContainsFunc(hosts, func(h *host) bool { return m.mayReserve(now, l, &plain, h) }) {
+	mayReserve := func(r *place.Request) bool {
+		return slices.ContainsFunc(hosts, func(h *fleet.Host) bool { return p.chooser.MayReserve(p.now, r, h, l.Cutoff()) })
+	}
+	if !mayReserve(p.plain(l)) { // most lanes fail here, without the cost of a whole request
 		return false
 	}
-	if m.awaitsEarlierRun(first.parent) { // it would keep the key from the run that it waits for
+	if p.gates.AwaitsEarlierRun(first.Parent) { // it would keep the key from the run that it waits for
 		return false
 	}
-	p := m.placementIn(now, l.key, first)
-	if !slices.ContainsFunc(hosts, func(h *host) bool { return m.mayReserve(now, l, p, h) }) {
+	r := p.request(p.now, l, first)
+	if !mayReserve(r) {
 		return false
 	}
 	if needsKeys {
 		return true
 	}
-	if m.blocked(first.spec, first.parent) || m.anywhere(p) {
+	if p.gates.Blocked(first.Spec, first.Parent) || p.chooser.AnyAccepts(r, p.free) {
 		return false
 	}
-	return m.overdue(now, l) || !m.hasPoorerUser(l)
+	return l.IsOverdue(p.now) || !p.hasPoorerUser(l)
 }
 
-// hasPoorerUser reports whether a user with fewer slots than that of a lane waits for room.
-func (m *Machine) hasPoorerUser(l *lane) bool {
-	return slices.ContainsFunc(m.queue.order, func(other *lane) bool {
-		isPoorer := other.key.job.user.pool == l.key.job.user.pool && other.job.user.slots < l.job.user.slots
-		return isPoorer && other.tasks.len() > 0 && m.mayRunSomewhere(other)
+// hasPoorerUser reports whether a user with fewer slots than that of a lane waits for nothing but room.
+func (p *pass) hasPoorerUser(l *queue.Lane) bool {
+	user := l.Key.Job.User
+	slots := p.queue.Slots(user)
+	return slices.ContainsFunc(p.queue.Lanes(), func(other *queue.Lane) bool {
+		isPoorer := other.Key.Job.User.Pool == user.Pool && p.queue.Slots(other.Key.Job.User) < slots
+		if !isPoorer || other.Len() == 0 || p.gates.Blocked(other.First().Spec, other.First().Parent) {
+			return false
+		}
+		r := p.plain(other)
+		return slices.ContainsFunc(p.fleet.Hosts(), func(h *fleet.Host) bool { return p.chooser.MayRun(r, h) })
 	})
 }
 
-// mayReserve reports whether a host can be reserved for the first task of a lane, which p describes.
-func (m *Machine) mayReserve(now core.Instant, l *lane, p *placement, h *host) bool {
-	if !h.known || !h.usable() || slices.ContainsFunc(h.reservations, func(r *reservation) bool { return r.lane == l.key }) {
-		return false
-	}
-	if h.isTooSmallFor(now, p.payload()) {
-		return false
-	}
-	need := ledger.NeedOn(p.spec, h.row.Offer)
-	return h.isOpen(need, l.cutoff()) && p.objection(h) == "" && m.reservationAgainst(p, h, need) == nil
-}
-
-// cutoff returns the time up to which the granted runs are blockers of the lane's first task.
-func (l *lane) cutoff() core.Instant { return max(l.waitsSince(), l.age.cutoff) }
-
-// reserve reserves the host of a pool on which there should be room soonest for the first task of a lane.
-func (m *Machine) reserve(now core.Instant, pool *pool, l *lane) {
-	p := m.placementIn(now, l.key, l.tasks.first())
-	var best *host
-	soonest := math.Inf(1)
-	for _, h := range m.hosts {
-		if h.pool != pool || !m.mayReserve(now, l, p, h) {
-			continue
-		}
-		in := m.roomIn(now, h, ledger.NeedOn(p.spec, h.row.Offer))
-		if best == nil || in < soonest {
-			best = h
-			soonest = in
-		}
-	}
-	if best == nil {
-		return
-	}
-	r := &reservation{
-		task:     l.tasks.first(),
-		lane:     l.key,
-		host:     best,
-		need:     ledger.NeedOn(p.spec, best.row.Offer),
-		made:     now,
-		cutoff:   l.cutoff(),
-		expires:  now.Add(m.holdTime(now, best, l.cutoff(), l.age.expiries)),
-		secondAt: now.Add(min(m.holdTime(now, best, 0, 0), 2*inTime(soonest)+secondMargin)),
-	}
-	if m.review(now, r) {
-		best.reservations = append(best.reservations, r)
-		pool.reservations = append(pool.reservations, r)
-	}
-}
-
-// mayRunSomewhere reports whether nothing but a lack of room keeps the first task of a lane waiting.
-func (m *Machine) mayRunSomewhere(l *lane) bool {
-	first := l.tasks.first()
-	p := new(m.plainPlacement(laneKey{}, first))
-	only := m.only(p)
-	return !m.blocked(first.spec, first.parent) && slices.ContainsFunc(m.hosts, func(h *host) bool { return m.against(p, h, only) == "" })
-}
-
-// needsRoom reports whether the first task of a lane needs more than a slot.
-func (m *Machine) needsRoom(l *lane) bool {
-	spec := l.tasks.first().spec
+// needsRoom reports whether a task needs more than a slot.
+func (p *pass) needsRoom(spec *wire.Spec) bool {
 	if len(spec.Need) == 0 && len(spec.Argv) > 0 {
 		return false
 	}
-	return slices.ContainsFunc(m.hosts, func(h *host) bool { return len(ledger.NeedOn(spec, h.row.Offer)) > 0 })
+	return slices.ContainsFunc(p.fleet.Hosts(), func(h *fleet.Host) bool { return len(h.NeedOf(spec)) > 0 })
 }

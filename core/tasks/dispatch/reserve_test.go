@@ -7,6 +7,8 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/tasks/dispatch/place"
+	"hb/core/tasks/dispatch/queue"
 	"hb/core/wire"
 )
 
@@ -29,7 +31,7 @@ func (d *desk) churn(limit, lasts time.Duration, endless ...int) time.Duration {
 		d.pass(time.Second)
 		for _, t := range d.state.OpenGrants() {
 			id := core.TaskID(t.Id)
-			if ran := d.now.Sub(d.grants[id].given); ran >= lasts && !isEndless[id] && id != tid(1) {
+			if ran := d.now.Sub(d.grants.Of(id).Granted); ran >= lasts && !isEndless[id] && id != tid(1) {
 				d.end(t, ran)
 				break // so that they end one by one
 			}
@@ -46,7 +48,7 @@ func (d *desk) overtake(n int, large, small *wire.Spec) {
 	d.pass(time.Second)
 	d.add(n+2, small)
 	d.succeed(n + 1)
-	d.pass(patience)
+	d.pass(queue.Patience)
 	d.do(Tick{})
 }
 
@@ -73,7 +75,7 @@ func TestALargeTaskStartsSoonAfterItsOldBlockerHasEnded(t *testing.T) {
 		list.Array = 2000
 		d.add(1<<12, list)
 		d.add(1, d.needing(large))
-		d.churn(2*patience, 3*time.Second, 2)
+		d.churn(2*queue.Patience, 3*time.Second, 2)
 		if len(d.state.OpenGrants()) < 5 {
 			t.Errorf("%s: %d tasks run beside the old one, want the list to go on", large, len(d.state.OpenGrants())-1)
 		}
@@ -111,7 +113,7 @@ func TestALaterServiceDoesNotKeepMemoryEmptyForEver(t *testing.T) {
 	d.add(3, d.needing("mem=1G")) // it never ends
 	d.succeed(2)
 	d.wantPlaced(4, d.needing("mem=1G"), 0)
-	d.pass(firstHold)
+	d.pass(place.FirstHold)
 	d.wantOn(4, 1)
 }
 
@@ -124,14 +126,14 @@ func TestATaskGetsASecondMemberIfTheFirstHasAService(t *testing.T) {
 	d.add(2, jobOn("web1"))
 	d.add(10, jobOn("web2"))
 	d.add(1<<12, listBy("", 5000))
-	d.churn(patience+5*time.Second, 20*time.Second, 2, 10)
-	kept := d.reservationIn("").host
+	d.churn(queue.Patience+5*time.Second, 20*time.Second, 2, 10)
+	kept := d.reservationIn("").Host
 	if kept == nil {
 		t.Fatal("no member is kept, want one")
 	}
-	service := map[core.NodeID]int{1: 2, 2: 10}[kept.id]
-	if took := d.churn(time.Hour, 20*time.Second, service); took > 2*firstHold {
-		t.Errorf("it has waited %v more, want at most %v", took, 2*firstHold)
+	service := map[core.NodeID]int{1: 2, 2: 10}[kept.ID]
+	if took := d.churn(time.Hour, 20*time.Second, service); took > 2*place.FirstHold {
+		t.Errorf("it has waited %v more, want at most %v", took, 2*place.FirstHold)
 	}
 }
 
@@ -152,8 +154,8 @@ func TestLaterTasksDoNotStarveASmallerNeedBehindOneThatDoesNotFit(t *testing.T) 
 	d.add(1<<12, stream)
 	d.add(3, d.needing("mem=5.5G"))
 	d.add(1, d.needing("mem=4.5G"))
-	if took := d.churn(time.Hour, 20*time.Second, 2); took > 2*patience {
-		t.Errorf("the task that fits beside the service has waited %v, want at most %v", took, 2*patience)
+	if took := d.churn(time.Hour, 20*time.Second, 2); took > 2*queue.Patience {
+		t.Errorf("the task that fits beside the service has waited %v, want at most %v", took, 2*queue.Patience)
 	}
 }
 
@@ -175,7 +177,7 @@ func TestATaskThatWaitsForAnOlderOneKeepsNoSlotEmpty(t *testing.T) {
 		d.add(1, d.needing(waiting))
 		d.add(3, job())
 		d.succeed(3)
-		d.pass(2 * patience)
+		d.pass(2 * queue.Patience)
 		for n := 4; n < 8; n++ {
 			d.wantPlaced(n, d.needing("mem=50M"), 1)
 		}

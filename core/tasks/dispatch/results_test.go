@@ -8,6 +8,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/tasks/dispatch/place"
 	"hb/core/tasks/exclude"
 	"hb/core/wire"
 )
@@ -164,7 +165,7 @@ func TestFreeMemoryOrdersMembersAndExcludesNoneForLong(t *testing.T) {
 	if got, want := []uint64{d.place(1, s), d.place(2, s), d.place(3, s)}, []uint64{2, 0, 0}; !slices.Equal(got, want) {
 		t.Errorf("the tasks are on %v, want %v", got, want)
 	}
-	d.after(roomierWait)
+	d.after(place.MemoryWait)
 	d.settle()
 	if got, want := []uint64{d.on(1), d.on(2), d.on(3)}, []uint64{2, 3, 1}; !slices.Equal(got, want) {
 		t.Errorf("after the wait, the tasks are on %v, want %v", got, want)

@@ -7,6 +7,8 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/tasks/dispatch/fleet"
+	"hb/core/tasks/dispatch/place"
 	"hb/core/wire"
 )
 
@@ -50,7 +52,7 @@ func TestATaskWaitsForAMachineThatWillHaveItsMemory(t *testing.T) {
 func TestTheWaitForARoomierMachineEnds(t *testing.T) {
 	d := crampedDesk(t)
 	d.wantPlaced(1, d.needing("mem=4G"), 0)
-	d.pass(roomierWait - time.Second)
+	d.pass(place.MemoryWait - time.Second)
 	d.wantOn(1, 0)
 	d.pass(time.Second)
 	d.wantOn(1, 1)
@@ -64,7 +66,7 @@ func TestAListWaitsForARoomierMachineOnlyOnce(t *testing.T) {
 	spec := d.needing("mem=4G")
 	spec.Array = 3
 	d.add(1, spec)
-	d.pass(roomierWait)
+	d.pass(place.MemoryWait)
 	for range spec.Array {
 		open := d.state.OpenOn(1)
 		if len(open) != 1 {
@@ -101,7 +103,7 @@ func (d *desk) reportRoomOn(node core.NodeID, gib uint64) {
 
 func TestANewLeaderWaitsForReportsAndContinuesTheWait(t *testing.T) {
 	d := crampedDesk(t)
-	d.opt.Wall = func() int64 { return int64(d.now) }
+	d.wall = func() int64 { return int64(d.now) }
 	d.wantPlaced(1, d.needing("mem=4G"), 0)
 	d.pass(time.Minute)
 	d.do(Led{})
@@ -120,7 +122,7 @@ func TestAMemberThatNeverReportsGetsTasksAfterAll(t *testing.T) {
 	d := crampedDesk(t)
 	d.do(Led{})
 	d.wantPlaced(1, d.needing("mem=8G"), 0)
-	d.pass(reportWait)
+	d.pass(fleet.ReportWait)
 	if d.on(1) == 0 {
 		t.Error("the task still waits, want it placed")
 	}

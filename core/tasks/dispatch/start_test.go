@@ -7,13 +7,14 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/tasks/dispatch/grants"
 	"hb/core/wire"
 )
 
 // stuck returns a desk on which member 1 holds task 1 and has not started it.
 func stuck(t *testing.T, spec *wire.Spec) *desk {
 	d := newDesk(t, 1, 0)
-	d.opt.Finishing = func(core.Fence) bool { return false }
+	d.checkStarts(func(core.Fence) bool { return false })
 	for id := range uint64(2) {
 		c := up(id+1, 1)
 		c.GetMemberUp().Rows[0].Features = uint32(core.FeaturesNow)
@@ -42,13 +43,13 @@ func (d *desk) wait(dt time.Duration) (all []Effect) {
 
 func TestATaskThatDoesNotStartIsAskedBackAndThenTaken(t *testing.T) {
 	d := stuck(t, job())
-	if got := d.wait(startLimit - time.Second); len(got) > 0 {
+	if got := d.wait(grants.StartLimit - time.Second); len(got) > 0 {
 		t.Fatalf("too soon: %v", got)
 	}
 	if got := d.wait(time.Second); shape(got) != "kill 1 on 1;" || !slices.Contains(got, Effect(Start{Node: 1})) {
 		t.Fatalf("at the limit: %v", got)
 	}
-	if d.wait(abandonAfter - startLimit); d.on(1) != 2 {
+	if d.wait(grants.AbandonAfter - grants.StartLimit); d.on(1) != 2 {
 		t.Fatalf("the task is on %d", d.on(1))
 	}
 }
@@ -79,13 +80,13 @@ func TestATaskThatRunsOnceMovesOnlyAfterARefusal(t *testing.T) {
 	once := job()
 	once.Once = true
 	d := stuck(t, once)
-	d.wait(abandonAfter + time.Second)
+	d.wait(grants.AbandonAfter + time.Second)
 	d.do(Refused{Node: 1, Task: tid(1), Fence: d.fence(1)})
 	if d.settle(); d.on(1) != 2 {
 		t.Errorf("after the refusal it is on %d", d.on(1))
 	}
 	d = stuck(t, once)
-	if d.wait(abandonOnceAfter); d.task(1).Status != ledger.Unknown || len(d.task(1).Attempts) != 1 {
+	if d.wait(grants.AbandonOnceAfter); d.task(1).Status != ledger.Unknown || len(d.task(1).Attempts) != 1 {
 		t.Errorf("without a refusal it is %v", d.task(1))
 	}
 }
@@ -103,7 +104,7 @@ func TestATaskThatRunsOrFetchesIsLeftAlone(t *testing.T) {
 		t.Errorf("of one that fetches: %v", got)
 	}
 	d.hear(1, 0, 0)
-	if d.wait(abandonAfter); d.on(1) != 2 {
+	if d.wait(grants.AbandonAfter); d.on(1) != 2 {
 		t.Errorf("when its member offers no slots it is on %d", d.on(1))
 	}
 }
@@ -111,7 +112,7 @@ func TestATaskThatRunsOrFetchesIsLeftAlone(t *testing.T) {
 func TestAGrantIsNotRepeatedWhileItsEndWaitsForTheLog(t *testing.T) {
 	d := stuck(t, job())
 	finishing := true
-	d.opt.Finishing = func(core.Fence) bool { return finishing }
+	d.checkStarts(func(core.Fence) bool { return finishing })
 	d.do(Held{Node: 1, Instance: 1, Ended: []core.Fence{d.fence(1)}})
 	if got := d.wait(time.Minute); len(got) > 0 {
 		t.Fatalf("got %v, want nothing", got)
