@@ -69,7 +69,7 @@ func importPath(name string) string {
 	if strings.HasPrefix(name, "commands/") {
 		return "hb/" + name
 	}
-	for _, folder := range []string{"*", "consensus/ledger"} {
+	for _, folder := range []string{"*", "consensus/ledger", "tasks/dispatch"} {
 		if found, _ := filepath.Glob("../../core/" + folder + "/" + name); len(found) == 1 {
 			return "hb" + strings.TrimPrefix(found[0], "../..")
 		}

@@ -35,6 +35,8 @@ func allowedSideways() []sideways {
 		parts     = "node/keys node/admission node/probe node/values node/replicas node/locks node/tasks node/work node/workers node/turns node/paths node/presence node/fitness node/lifecycle node/status"
 		subjects  = "commands/tasks commands/host commands/cluster commands/maintain commands/inspect commands/values commands/locks commands/demo"
 		services  = "daemon/access daemon/accounts daemon/disk daemon/executor daemon/handover daemon/identity daemon/policy daemon/results daemon/transport daemon/workerlink"
+		placing   = "tasks/dispatch/gate tasks/dispatch/grants tasks/dispatch/place tasks/dispatch/queue"
+		taskFacts = "tasks/dispatch/task tasks/dispatch/fleet"
 		output    = "commands/console commands/render"
 	)
 	return []sideways{
@@ -56,9 +58,13 @@ func allowedSideways() []sideways {
 		{"consensus/ledger " + tables, "consensus/ledger/subject", "it has what they pass to each other"},
 		{"consensus/ledger/authority", "consensus/ledger/valuetable", "a token lists keys of values"},
 		{"consensus/replog", "consensus/placement", "it carries out the moves of votes"},
-		{"tasks/dispatch", "tasks/estimate tasks/exclude", "they hold what it learns from results"},
+		{"tasks/dispatch", placing + " " + taskFacts, "it connects them"},
+		{placing, taskFacts, "they share these facts, and know nothing of each other"},
+		{"tasks/dispatch " + taskFacts + " tasks/dispatch/queue tasks/dispatch/place", "tasks/estimate tasks/exclude", "they hold what it learns from results"},
+		{"tasks/dispatch/fleet", "tasks/dispatch/task", "it counts what tasks claim"},
+		{placing + " " + taskFacts, "consensus/ledger consensus/ledger/authority consensus/ledger/directory", "they read the ledger"},
 		{"tasks/runner", "consensus/ledger", "it asks what the record of a task will hold"},
-		{"tasks/dispatch tasks/timetable tasks/rolling locks/lock consensus/events", "consensus/ledger consensus/ledger/authority consensus/ledger/directory consensus/ledger/locktable", "they read the ledger"},
+		{"tasks/dispatch tasks/timetable tasks/rolling locks/lock consensus/events", "consensus/ledger consensus/ledger/directory consensus/ledger/locktable", "they read the ledger"},
 
 		{"node/requests", "node/cluster", "a question goes to the leader"},
 		{"node/commit", "node/cluster node/requests", "it answers the clients whose commands fail"},

@@ -7,7 +7,7 @@
 //
 //   - contact: whether a path to the member answers (core/links/route);
 //   - progress: whether the member's log advances while it lacks entries;
-//   - work: whether the tasks granted to it start (core/tasks/dispatch), and whether it
+//   - work: whether the tasks granted to it start (core/tasks/dispatch/grants), and whether it
 //     offers slots.
 //
 // Placement, the choice of voters and rolling runs read the Verdict. A member

@@ -115,7 +115,7 @@
 // core.Lease from the moment of the question, however late the answer comes.
 // At that time the attempt is ended where the processes are (RunnerExec.until, Renew),
 // because this machine may be paused or gone by then. It is then reported as
-// lost. See core/tasks/dispatch for the leader's side. Runs that only this machine may have
+// lost. See core/tasks/dispatch/grants for the leader's side. Runs that only this machine may have
 // need no lease to stay apart (localkey.go).
 //
 // # hb exec

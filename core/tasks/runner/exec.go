@@ -10,7 +10,7 @@ import (
 //
 //   - It waits for no disk. It still starts at most once, because its grant is for one run of the node.
 //     A later run never starts it, and asks the runner process what has become of it.
-//   - It needs a permit from the leader, which it asks for like a lease (see core/tasks/dispatch).
+//   - It needs a permit from the leader, which it asks for like a lease (see core/tasks/dispatch/grants).
 //   - Neither the loss of its grant nor a stop of the node ends it.
 
 // execStopWait is how long a stopping node waits for such attempts. That is enough to report the result

@@ -18,9 +18,9 @@ var execBugs = []bug{
 		"false &&",
 	}}}, "TestExecNeverStartsLate"},
 	{mutant{"exec: an outage closes its grant", []change{{
-		"core/tasks/dispatch/lease.go",
-		"core.ExecOpenFor)",
-		"returnGrace)",
+		"core/tasks/dispatch/grants/down.go",
+		"h, core.ExecOpenFor)",
+		"h, ReturnGrace)",
 	}}}, "TestExecOutlastsAnOutage"},
 	{mutant{"exec: a stop of the node ends it", []change{{
 		"core/tasks/runner/kill.go",

@@ -27,8 +27,9 @@ var failoverBugs = []bug{
 		"l.voteAsked(m)", "",
 	}}}, "core/consensus/replog.TestASplitVoteCostsNoElectionTimeout"},
 	{mutant{"failover: inherited grants count as unstarted", []change{{
-		"core/tasks/dispatch/start.go",
-		"m.awaitsWorker(h, g) || ", "",
+		"core/tasks/dispatch/grants/start.go",
+		"tr.awaitsWorker(g) || ",
+		"",
 	}}}, "TestAFleetThatReconnectsSlowlyKeepsItsTasks"},
 	{mutant{"failover: an old load clears a suspicion", []change{{
 		"core/node/work/load.go",
@@ -39,8 +40,9 @@ var failoverBugs = []bug{
 		"if s.suspected && p.isUp(s) {", "if false {",
 	}}}, "TestWorkersThatMustFindTheNewLeaderTwiceKeepTheirTasks"},
 	{mutant{"failover: the leader fills a fleet in one step", []change{{
-		"core/tasks/dispatch/window.go",
-		"windowLooks = 1 << 16", "windowLooks = 1 << 30",
+		"core/tasks/dispatch/start.go",
+		"windowLooks = 1 << 16",
+		"windowLooks = 1 << 30",
 	}}}, "core/tasks/dispatch.TestALargeFleetIsFilledInManyShortSteps"},
 	{mutant{"failover: a fleet presses silent members", []change{{
 		"core/node/worker/link.go",

@@ -69,13 +69,13 @@ var huntBugs = []bug{
 		"limit = suspectAfter",
 	}}}, hunt},
 	{mutant{"hunt: an announced restart loses tasks", []change{{
-		"core/tasks/dispatch/lease.go",
-		"return gone.Add(restartGrace)",
+		"core/tasks/dispatch/grants/down.go",
+		"return gone.Add(RestartGrace)",
 		"return 0",
 	}}}, hunt},
 	{mutant{"hunt: the leader forgets a task's renewal", []change{{
-		"core/tasks/dispatch/lease.go",
-		"	g.renewed = now\n",
+		"core/tasks/dispatch/grants/lease.go",
+		"\tg.renewed = now\n",
 		"",
 	}}}, hunt},
 	{mutant{"hunt: a second term fires no schedule", []change{{
@@ -84,8 +84,8 @@ var huntBugs = []bug{
 		"m.leading, m.releasing = m.overdue == nil,",
 	}}}, hunt},
 	{mutant{"hunt: a task waits for memory on one machine", []change{{
-		"core/tasks/dispatch/memory.go",
-		"return core.Features(h.row.Row.Features) >= core.FeaturesMemoryRoom",
+		"core/tasks/dispatch/fleet/memory.go",
+		"return core.Features(h.Row.Row.Features) >= core.FeaturesMemoryRoom",
 		"return false",
 	}}}, hunt},
 	{mutant{"hunt: a deaf member is never dead", []change{{
@@ -104,7 +104,7 @@ var huntBugs = []bug{
 		"!known",
 	}}}, hunt},
 	{mutant{"hunt: a lost kill is not repeated", []change{{
-		"core/tasks/dispatch/grants.go",
+		"core/tasks/dispatch/grants/repeat.go",
 		"if g.held && !kill {",
 		"if g.held && (!kill || g.killed) {",
 	}}}, hunt},
@@ -119,9 +119,9 @@ var huntBugs = []bug{
 		"false",
 	}}}, hunt},
 	{mutant{"hunt: an inherited exec counts as unstarted", []change{{
-		"core/tasks/dispatch/grants.go",
-		"m.startDeadline(now, t), inherited",
-		"m.startDeadline(now, t), false",
+		"core/tasks/dispatch/grants/tracker.go",
+		"permitted: inherited",
+		"permitted: false",
 	}}}, hunt},
 	{mutant{"hunt: unused reserved memory counts as free", []change{{
 		"core/tasks/runner/memory.go",
@@ -171,9 +171,9 @@ var huntBugs = []bug{
 		"false",
 	}}}, "TestUnsteadyMembersMakeNoOtherUnsteady"},
 	{mutant{"scene: the leader's backlog counts against members", []change{{
-		"core/tasks/dispatch/delivery.go",
-		"			g.excused = now\n",
-		"			continue\n",
+		"core/tasks/dispatch/grants/delivery.go",
+		"\t\t\tg.excused = now\n",
+		"\t\t\tcontinue\n",
 	}}}, "TestAThinLeaderWorksOffItsBacklog"},
 	{mutant{"scene: copies join the backlog", []change{{
 		"netutil/backlog/backlog.go",

@@ -7,9 +7,8 @@ const combinations = "core/sim/combine.TestAllOptionsCombine"
 var inputBugs = []bug{
 	{mutant{"backlog: the leader assigns only every three seconds", []change{{
 		"core/tasks/dispatch/machine.go",
-		"	m.fill(now)\n	m.fillReserve(now)\n",
-		"	if rest := 3*time.Second - now.Sub(m.led)%(3*time.Second); rest < 2990*time.Millisecond {\n" +
-			"		m.again = now.Add(rest)\n		return m.effects\n	}\n	m.fill(now)\n	m.fillReserve(now)\n",
+		"\tm.fill(now)\n",
+		"\tif rest := 3*time.Second - now.Sub(m.fleet.Led)%(3*time.Second); rest < 2990*time.Millisecond {\n\t\tm.nextPass = now.Add(rest)\n\t\treturn\n\t}\n\tm.fill(now)\n",
 	}}}, "core/sim.TestABacklogEndsWithinTheTimeOfItsWork"},
 	{mutant{"input: two hooks share a position", []change{{
 		"core/consensus/ledger/failure.go",
@@ -47,8 +46,8 @@ var inputBugs = []bug{
 		"	if !inTurns(t) {\n",
 	}, {
 		"core/tasks/dispatch/fill.go",
-		"m.live(l) && m.worthALook(l) &&",
-		"(l.tasks.len() == 0 || m.worthALook(l)) &&",
+		"!p.trim(l) || l.Key.Needs",
+		"l.Len() > 0 && l.Key.Needs",
 	}}}, combinations},
 	{mutant{"input: a task succeeds on no member", []change{{
 		"core/consensus/ledger/elements.go",
@@ -81,8 +80,8 @@ var inputBugs = []bug{
 		"	return earlier.task, false\n",
 	}}}, combinations},
 	{mutant{"input: a task that is deleted as it ends keeps its slot", []change{{
-		"core/tasks/dispatch/machine.go",
-		"		m.closeGrant(now, g)\n",
-		"		_ = g\n",
+		"core/tasks/dispatch/follow.go",
+		"removed it\n\t\tm.closeGrant(now, g)\n",
+		"removed it\n\t\t_ = g\n",
 	}}}, combinations},
 }

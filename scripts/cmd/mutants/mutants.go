@@ -38,9 +38,9 @@ var mutants = []mutant{
 		"	case c.Attempt == 0:\n",
 	}, {
 		// The leader alone never proposes such a grant; its plan goes first.
-		"core/tasks/dispatch/plan.go",
-		"	if known || keyed || planned || sub.",
-		"	if keyed && (known || planned) || sub.",
+		"core/tasks/dispatch/start.go",
+		"	if known || keyed || planned {",
+		"	if keyed && (known || planned) {",
 	}}},
 	{"a result with a stale fence counts", []change{{
 		"core/consensus/ledger/attempts.go",

@@ -22,14 +22,14 @@ var networkMutants = []mutant{
 		"impaired || ",
 	}}},
 	{"a task waits for a member that does not start it", []change{{
-		"core/tasks/dispatch/start.go",
-		"	if !open || waited < startLimit {\n",
-		"	if !open || waited < 100*startLimit {\n",
+		"core/tasks/dispatch/grants/start.go",
+		"\tif !open || waited < StartLimit {\n",
+		"\tif !open || waited < 100*StartLimit {\n",
 	}}},
 	{"a task moves as unstarted without its member's refusal", []change{{
-		"core/tasks/dispatch/start.go",
-		"Reason: why, Abandoned: true,",
-		"Reason: why, Unstarted: true,",
+		"core/tasks/dispatch/grants/start.go",
+		"Reason: why, Abandoned: true",
+		"Reason: why, Unstarted: true",
 	}}},
 }
 

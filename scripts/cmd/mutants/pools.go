@@ -49,12 +49,12 @@ var poolBugs = []bug{
 	}}}, "core/tasks/rolling.TestRunOfAPoolHoldsUpOnlyThatPool"},
 	{mutant{"pool: it holds the only reservation", []change{{
 		"core/tasks/dispatch/reserve.go",
-		"\t\tif len(inPool) > 0 {\n",
-		"\t\tif len(inPool) > 0 && len(m.pools[len(m.pools)-1].reservations) == 0 {\n",
+		"\t\tif len(hosts[pool]) > 0 {\n",
+		"\t\tif pools := p.fleet.Pools(); len(hosts[pool]) > 0 && len(p.chooser.Reservations(pools[len(pools)-1])) == 0 {\n",
 	}}}, "core/tasks/dispatch.TestPoolThatKeepsItsReservationLeavesTheMembersTheirs"},
 	{mutant{"pool: each invented attempt gets an order", []change{{
-		"core/tasks/dispatch/pools.go",
-		"if kills == maxStrayKills && ",
+		"core/tasks/dispatch/grants/report.go",
+		"if kills == MaxStrayKills && ",
 		"if kills < 0 && ",
 	}}}, "core/tasks/dispatch.TestInventedAttemptsGetFewOrdersAndAllInTurn"},
 	{mutant{"pool: the dispatcher keeps workers that left", []change{{

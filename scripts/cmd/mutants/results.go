@@ -43,9 +43,9 @@ var resultBugs = []bug{
 		"return room",
 	}}}, "core/daemon/handover.TestOnePoolLeavesRoomForTheOthers"},
 	{mutant{"return: the machine's attempts are killed", []change{{
-		"core/tasks/dispatch/grants.go",
-		"m.killStrays(h, m.resumeHeld(now, h, ev))",
-		"m.killStrays(h, ev.Fences)",
+		"core/tasks/dispatch/grants/report.go",
+		"tr.killStrays(h, tr.resumeHeld(now, h, report))",
+		"tr.killStrays(h, report.Fences)",
 	}}}, "TestAnOutageCostsNoWork"},
 	{mutant{"return: a late result never counts", []change{{
 		"core/consensus/ledger/resume.go",
@@ -53,8 +53,8 @@ var resultBugs = []bug{
 		"return m == nil",
 	}}}, "TestAnOutageCostsNoWork"},
 	{mutant{"return: the machine gets its task anew", []change{{
-		"core/tasks/dispatch/resume.go",
-		"\th.returning = true\n\tm.returns.waits = append(m.returns.waits, returnWaiter{h, now.Add(returnWait)})\n",
+		"core/tasks/dispatch/grants/resume.go",
+		"\th.Returning = true\n\ttr.returns.waits = append(tr.returns.waits, returnWaiter{h, now.Add(ReturnWait)})\n",
 		"",
 	}}}, "TestAnOutageCostsNoWork"},
 	{mutant{"return: an attempt under a key comes back", []change{{

@@ -36,9 +36,9 @@ var scheduleBugs = []bug{
 		"return run.Order >= sc.Order &&",
 	}}}, "core/consensus/ledger.TestTheLevelsOfStaleRetries"},
 	{mutant{"schedule: a pinned run is given up", []change{{
-		"core/tasks/dispatch/lease.go",
+		"core/tasks/dispatch/grants/down.go",
 		"pinnedOpenFor = core.ExecOpenFor",
-		"pinnedOpenFor = returnGrace",
+		"pinnedOpenFor = ReturnGrace",
 	}}}, "core/sim/combine.TestPinnedJobsFollowTheModel"},
 	{mutant{"schedule: a restart drops a run", []change{{
 		"core/consensus/ledger/restarts.go",

@@ -18,19 +18,19 @@ var userBugs = []bug{
 		"	case false:\n",
 	}}}, "core/control.TestEveryRouteForEveryRoleAndOwner"},
 	{mutant{"a user's list goes before later tasks", []change{{
-		"core/tasks/dispatch/fair.go",
+		"core/tasks/dispatch/queue/contest.go",
 		"order < 0 || order == 0 && earlier(l, next) {\n",
 		"order < 2 && earlier(l, next) {\n",
 	}}}, "TestNothingStarvesBehindALongList"},
 	{mutant{"a user's wide task gets no member kept", []change{{
 		"core/tasks/dispatch/reserve.go",
-		"now.Sub(first.since) < patienceOf(first.spec)\n",
-		"now.Sub(first.since) < 100*patienceOf(first.spec)\n",
+		"p.now.Sub(first.Since) < queue.PatienceOf(first.Spec)\n",
+		"p.now.Sub(first.Since) < 100*queue.PatienceOf(first.Spec)\n",
 	}}}, "TestNothingStarvesBehindALongList"},
 	{mutant{"a user with more slots never gets a key", []change{{
-		"core/tasks/dispatch/aging.go",
-		"l.age.overtaken < maxOvertaken ||",
-		"l.age.overtaken < 100*maxOvertaken ||",
+		"core/tasks/dispatch/queue/aging.go",
+		"l.age.overtaken < MaxOvertaken ||",
+		"l.age.overtaken < 100*MaxOvertaken ||",
 	}}}, "core/tasks/dispatch.TestWaitingIsBoundedWhateverATaskWaitsFor"},
 	{mutant{"a cancelled task starts after a pause", []change{{
 		"core/node/work/agent.go",
