@@ -10,9 +10,11 @@ import (
 	"hb/core/wire"
 )
 
-// weighLines sets the weights of a list by the sizes of its lines' files. Without them, the lines start in order.
+// weighLines sets the weights and the sizes of a list by its lines' files. Without weights, the lines start in
+// order. Without sizes, the leader estimates how much room each line needs.
 func (s server) weighLines(ctx context.Context, spec *wire.Spec) {
 	spec.LineWeights = nil
+	spec.LineSizes = nil
 	files, ok := s.backend.(Files)
 	hasBlobs := len(spec.GetItems().GetId()) == sha256.Size && len(spec.GetFiles().GetId()) > 0
 	if !ok || !hasBlobs {
@@ -30,5 +32,9 @@ func (s server) weighLines(ctx context.Context, spec *wire.Spec) {
 	weights := wire.WeighLines(sizes)
 	if proto.Size(spec)+len(weights) <= ledger.MaxSpecBytes/2 { // they must never make a task too large
 		spec.LineWeights = weights
+	}
+	measured := wire.MeasureLines(list.Common, sizes)
+	if proto.Size(spec)+proto.Size(measured) <= ledger.MaxSpecBytes*3/4 {
+		spec.LineSizes = measured
 	}
 }

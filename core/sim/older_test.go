@@ -111,6 +111,7 @@ var unsaid = map[protoreflect.Name]*wire.Spec{
 	"avoid":    {Avoid: []uint64{7}},
 	"required": {Required: []uint64{7}},
 
+	"line_sizes":   {LineSizes: &wire.LineSizes{Common: 1}},
 	"line_weights": {LineWeights: []byte{1}},
 	"no_truncate":  {NoTruncate: true},
 }

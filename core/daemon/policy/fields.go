@@ -99,7 +99,7 @@ func ruleFor(field protoreflect.Name) fieldRule {
 	// Where, when and how often the task runs, and what happens to its results.
 	case "once":
 		return fieldRule{accept: allKinds}
-	case "on", "where", "pool", "among", "required", "avoid", "prefer", "need", "weight", "line_weights", "priority", "urgent", "no_queue",
+	case "on", "where", "pool", "among", "required", "avoid", "prefer", "need", "weight", "line_weights", "line_sizes", "priority", "urgent", "no_queue",
 		"key", "exclusive", "at_most", "after", "after_ended", "at_nanos",
 		"array", "all", "parallel", "max_failures", "skip_down",
 		"rerun", "retries", "retry_delay_nanos", "repetition", "on_failure",

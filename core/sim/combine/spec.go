@@ -18,6 +18,7 @@ func (g *Generator) Spec() *wire.Spec {
 	s := g.spec(ledger.MaxSpecBytes)
 	if s.Items != nil && s.Array%2 == 0 {
 		s.LineWeights = wire.WeighLines([]uint64{1, 900, 30, 30}) // longer lists have lines without a weight
+		s.LineSizes = wire.MeasureLines(5, []uint64{1, 900, 30, 30})
 	}
 	if s.All && s.Place == nil && (g.Chance(20) || g.option("drain")) {
 		g.addTurns(s)

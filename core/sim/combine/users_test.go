@@ -88,6 +88,9 @@ func (w *world) drawTaskRequest() *wire.Command {
 	if w.state.Features() < core.FeaturesLineWeights { // as the node does
 		spec.LineWeights = nil
 	}
+	if w.state.Features() < core.FeaturesLineSizes { // as the node does
+		spec.LineSizes = nil
+	}
 	if w.state.Features() < core.FeaturesRequired { // as the node does
 		spec.Required = nil
 	}
