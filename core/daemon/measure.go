@@ -21,10 +21,17 @@ func (d *daemon) measure(p *pace) {
 	}
 	defer s.Close()
 	c := newCollector()
+	diskDue := make(chan struct{}, 1)
+	defer close(diskDue)
+	go d.measureDisk(diskDue) // nobody waits for it, because a file system may hang for good
 	for n := 1; ; n++ {
 		c.look(collections())
 		if load, err := s.Sample(); err == nil {
 			d.queue.tell(node.Measured{Load: load, Waiting: s.Waiting()})
+		}
+		select {
+		case diskDue <- struct{}{}:
+		default:
 		}
 		if n%clockEvery == 0 {
 			d.queue.tell(node.Clock{Offset: wallOffset()})
@@ -33,6 +40,18 @@ func (d *daemon) measure(p *pace) {
 		case <-p.due:
 		case <-d.ctx.Done():
 			return
+		}
+	}
+}
+
+// measureDisk measures the room for the files of tasks whenever that is due, and reports each change to the node.
+func (d *daemon) measureDisk(due <-chan struct{}) {
+	var last *uint64
+	for range due {
+		bytes, err := d.Manager.Room(d.results.Evictable())
+		if err == nil && (last == nil || bytes != *last) {
+			last = &bytes
+			d.queue.tell(node.DiskMeasured{Bytes: bytes})
 		}
 	}
 }

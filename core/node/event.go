@@ -133,6 +133,9 @@ type (
 	// RunnerAnswer is what the runner process says.
 	RunnerAnswer runner.Answer
 
+	// DiskMeasured brings a measurement of the room for the files of tasks.
+	DiskMeasured runner.DiskMeasured
+
 	// FilesFetched answers FetchFiles.
 	FilesFetched runner.Fetched
 
@@ -183,6 +186,7 @@ func (Asked) event()           {}
 func (Gone) event()            {}
 func (RunnerAnswer) event()    {}
 func (Taken) event()           {}
+func (DiskMeasured) event()    {}
 func (FilesFetched) event()    {}
 func (ResultsSent) event()     {}
 func (Orphaned) event()        {}

@@ -172,6 +172,8 @@ func (n *Node) outerDisk(ev Event) {
 		} else {
 			n.work.StepRunner(runner.Answer(ev))
 		}
+	case DiskMeasured:
+		n.work.StepRunner(runner.DiskMeasured(ev))
 	case FilesFetched:
 		n.work.StepRunner(runner.Fetched(ev))
 	case ResultsSent:

@@ -69,6 +69,7 @@ func (f *attemptFiles) fetch(order node.FetchFiles, as policy.Account) {
 func (f *attemptFiles) discard(fence core.Fence) {
 	f.Spares.Recall(fence)
 	_ = workdir.Remove(f.dataDir, fence) // or else it expires
+	f.Vacate(fence, false)
 	f.ReleaseLine(fence)
 }
 
@@ -105,6 +106,7 @@ func (f *attemptFiles) cancel(fence core.Fence, drop func()) {
 		cancel.(context.CancelFunc)()
 	}
 	f.ReleaseLine(fence)
+	f.Vacate(fence, false)
 	if !f.Spares.Has(fence) {
 		drop()
 		return
@@ -116,10 +118,16 @@ func (f *attemptFiles) cancel(fence core.Fence, drop func()) {
 }
 
 // ended passes on the files of an attempt whose processes have ended. It does not block.
-func (f *attemptFiles) ended(fence core.Fence) { f.Spares.End(f.env.Context, fence, f.env.Go) }
+func (f *attemptFiles) ended(fence core.Fence) {
+	f.Vacate(fence, true)
+	f.Spares.End(f.env.Context, fence, f.env.Go)
+}
 
 // leave lets an attempt keep its files, which a process may go on using. It does not block.
-func (f *attemptFiles) leave(fence core.Fence) { f.Spares.Forget(fence, f.env.Go) }
+func (f *attemptFiles) leave(fence core.Fence) {
+	f.Vacate(fence, true)
+	f.Spares.Forget(fence, f.env.Go)
+}
 
 // roomRetry is how long an attempt first waits for old results to give way. It tries again
 // until giveBackAfter.

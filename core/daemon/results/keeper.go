@@ -129,6 +129,9 @@ func (k *Keeper) MakeRoom(dir string, bytes, inodes int64) error {
 	return k.sweeper.MakeRoom(bytes, inodes)
 }
 
+// Evictable returns what old results take on the disk with the directories of attempts. It does not wait for the disk.
+func (k *Keeper) Evictable() space.Amount { return k.sweeper.KeptForWork() }
+
 // makeRoomIfShort calls evict unless the disk that holds dir has the space beside its reserve.
 func makeRoomIfShort(dir string, need space.Amount, evict func() error) error {
 	if u, err := space.Of(dir); err == nil && u.Check(need) == nil {

@@ -141,6 +141,7 @@ func (m *Manager) unpack(ctx context.Context, a Attempt, from source) error {
 	}
 	if err != nil {
 		m.Spares.Recall(a.Fence)
+		m.Vacate(a.Fence, false)
 	}
 	return err
 }
@@ -156,6 +157,7 @@ func (m *Manager) fill(ctx context.Context, fence core.Fence, owner *bundle.Owne
 	if err := reserve(max(0, int64(min(from.size, blobs.MaxSize))-loan.SpareBytes())); err != nil {
 		return err
 	}
+	m.footprint.add(fence, int64(min(from.size, blobs.MaxSize)))
 	if m.Marker != nil {
 		if err := m.Marker.Begin(fence); err != nil {
 			return err

@@ -77,6 +77,7 @@ func (a *Agent) sendRunning(held runner.Held) {
 	r.Sending, r.Failed = fencesToWire(held.Sending), fencesToWire(held.Failed)
 	r.ShortOfMemory = fencesToWire(held.ShortOfMemory)
 	r.Memory = held.Memory
+	r.Disk = held.Disk
 	for _, b := range held.Begun {
 		since := b.Nanos
 		if since == 0 && b.At != core.Never {

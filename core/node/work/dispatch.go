@@ -94,7 +94,7 @@ func (p *Part) HandleRefused(from core.NodeID, r *wire.Refused) {
 // HandleRunning passes a runner's list of its attempts to the dispatcher.
 func (p *Part) HandleRunning(from core.NodeID, instance core.Instance, r *wire.Running) {
 	p.StepDispatcher(dispatch.Held{
-		Node: from, Instance: instance, Memory: r.Memory,
+		Node: from, Instance: instance, Memory: r.Memory, Disk: r.Disk,
 		Fences: fencesFromWire(r.Fences), Waiting: fencesFromWire(r.Waiting), ShortOfMemory: fencesFromWire(r.ShortOfMemory), Begun: startTimes(r.Begun, r.BegunNanos),
 		Stopping: r.Stopping, Ended: fencesFromWire(r.Ended), Sending: fencesFromWire(r.Sending), Failed: fencesFromWire(r.Failed),
 	})

@@ -156,6 +156,8 @@ func (w *Worker) handle(ev node.Event) {
 		} else {
 			w.work.StepRunner(runner.Answer(ev))
 		}
+	case node.DiskMeasured:
+		w.work.StepRunner(runner.DiskMeasured(ev))
 	case node.FilesFetched:
 		w.work.StepRunner(runner.Fetched(ev))
 	case node.ResultsSent:

@@ -73,6 +73,9 @@ type (
 		Awaits []core.NodeID
 	}
 
+	// DiskMeasured says how many bytes the disk has for the files of all attempts; see wire.DiskRoom.
+	DiskMeasured struct{ Bytes uint64 }
+
 	// ResultsSent answers SendResults: so many members have the results, or why none has.
 	ResultsSent struct {
 		Fence  core.Fence
@@ -104,7 +107,8 @@ func (NewLeader) event() {}
 func (Resized) event()   {}
 func (Fetched) event()   {}
 
-func (ResultsSent) event() {}
+func (ResultsSent) event()  {}
+func (DiskMeasured) event() {}
 
 // Effect is what the machine wants done.
 type Effect interface{ effect() }
@@ -178,6 +182,8 @@ type (
 		ShortOfMemory []core.Fence
 		// Memory is nil unless the memory was measured lately.
 		Memory *wire.MemoryRoom
+		// Disk is nil until the disk was measured.
+		Disk *wire.DiskRoom
 		// Failed are those of Sending that have not succeeded.
 		Failed []core.Fence
 		// Stopping says that the runner takes no more grants.

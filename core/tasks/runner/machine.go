@@ -102,6 +102,7 @@ type Machine struct {
 
 	memory memory
 	stalls stalls
+	disk   disk
 
 	leases      core.LeaseQuestions
 	heldSent    core.Instant
@@ -192,6 +193,8 @@ func (m *Machine) Step(now core.Instant, ev Event) []Effect {
 		m.newLeader(now)
 	case Fetched:
 		m.fetched(now, ev)
+	case DiskMeasured:
+		m.diskMeasured(now, ev.Bytes)
 	case ResultsSent:
 		m.resultsSent(now, ev)
 	case Resized:

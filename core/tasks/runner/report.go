@@ -128,7 +128,7 @@ func (m *Machine) sayHeld(now core.Instant) {
 	if now < m.heldAt() {
 		return
 	}
-	held := Held{Fences: m.Fences(), Memory: m.memoryRoom(now)}
+	held := Held{Fences: m.Fences(), Memory: m.memoryRoom(now), Disk: m.disk.room}
 	for _, a := range m.live {
 		switch {
 		case a.phase == waiting && a.shortOfMemory:
@@ -155,6 +155,9 @@ func (m *Machine) sayHeld(now core.Instant) {
 	m.heldSent, m.heldChanged, m.heldDue = now, false, core.Never
 	if len(held.Fences) > 0 {
 		m.heldDue = now.Add(heldEvery + m.opt.Overload.Slack())
+	} else if now < m.disk.repeatUntil {
+		m.heldDue = now.Add(diskRepeatEvery)
 	}
+	m.disk.reported = held.Disk.GetTotalBytes()
 	m.put(held)
 }

@@ -1,0 +1,43 @@
+package taskfiles
+
+import (
+	"testing"
+	"time"
+
+	"hb/core/files/space"
+)
+
+func TestTheRoomIsWhatCanBeFreedBeyondTheReserve(t *testing.T) {
+	total := space.Amount{Bytes: 2000, Inodes: 200} // the reserve is 100 bytes and 10 inodes
+	for _, test := range []struct {
+		free, without space.Amount
+		want          uint64
+	}{
+		{space.Amount{Bytes: 500, Inodes: 50}, space.Amount{}, 400},
+		{space.Amount{Bytes: 50, Inodes: 50}, space.Amount{}, 0},
+		{space.Amount{Bytes: 50, Inodes: 50}, space.Amount{Bytes: 300}, 250},
+		{space.Amount{Bytes: 500, Inodes: 50}, space.Amount{Bytes: 9000}, 1900},
+		{space.Amount{Bytes: 500, Inodes: 10}, space.Amount{}, 0},
+		{space.Amount{Bytes: 500, Inodes: 10}, space.Amount{Inodes: 5}, 400},
+	} {
+		if got := roomOf(space.Usage{Total: total, Free: test.free}, test.without); got != test.want {
+			t.Errorf("with %v free, and without %v: %d bytes, want %d", test.free, test.without, got, test.want)
+		}
+	}
+}
+
+func TestTheFilesOfAnEndedAttemptCountUntilASweepHasSeenThem(t *testing.T) {
+	var f footprint
+	now := time.Unix(1000, 0)
+	f.bytes(now)
+	f.add(1, 100)
+	f.add(2, 20)
+	f.add(3, 3)
+	f.remove(1, true)
+	f.remove(2, false)
+	for minute, want := range []int64{103, 103, 3} {
+		if got := f.bytes(now.Add(time.Duration(minute) * uncountedFor)); got != want {
+			t.Errorf("after %d minutes, %d bytes count, want %d", minute, got, want)
+		}
+	}
+}
