@@ -52,6 +52,7 @@ func (n *siteNode) reportLoad() {
 		r.tell(dispatch.Heard{Node: n.id, Load: n.reported, Known: true})
 	}
 	n.sample = n.measureLoad()
+	n.step(runner.DiskMeasured{Bytes: n.machine.diskRoom()})
 	r.after(time.Second, n.reportLoad)
 }
 
@@ -128,7 +129,7 @@ func (n *siteNode) perform(f runner.Effect) {
 		n.run.log(n.machine, refusal.Task, "is given back: "+refusal.Reason)
 		n.tellLeader(dispatch.Refused{Node: n.id, Task: core.TaskID(refusal.Task), Fence: core.Fence(refusal.Fence), Reason: refusal.Reason, NoRoom: refusal.NoRoom})
 	case runner.Held:
-		held := dispatch.Held{Node: n.id, Instance: 1, Fences: f.Fences, Waiting: f.Waiting, ShortOfMemory: f.ShortOfMemory, Memory: f.Memory, Ended: f.Ended}
+		held := dispatch.Held{Node: n.id, Instance: 1, Fences: f.Fences, Waiting: f.Waiting, ShortOfMemory: f.ShortOfMemory, Memory: f.Memory, Disk: f.Disk, Ended: f.Ended}
 		held.Begun = map[core.Fence]int64{}
 		for _, b := range f.Begun {
 			held.Begun[b.Fence] = b.Nanos

@@ -173,6 +173,7 @@ func specOf(j *siteJob, index int) *wire.Spec {
 	if j.isList && total > 0 {
 		spec.Items = &wire.Blob{Id: blob}
 		spec.LineWeights = wire.WeighLines(sizes)
+		spec.LineSizes = wire.MeasureLines(0, sizes)
 	}
 	return spec
 }

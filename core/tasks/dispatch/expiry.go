@@ -26,7 +26,6 @@ func (m *Machine) cleanUp(now core.Instant) {
 	m.proposeExpiry()
 	m.chooser.ForgetEndedLists()
 	m.endAbsences(now)
-	m.chooser.ForgetShortages(now)
 }
 
 // proposeExpiry drops old records, some at a time.

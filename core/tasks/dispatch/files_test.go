@@ -48,6 +48,7 @@ func sendingDesk(t *testing.T, change func(*wire.Spec), sizes ...uint64) (d *des
 	d.after(time.Second)
 	spec := listOf(sizes...)
 	spec.Files = &wire.Blob{Id: make([]byte, 32), Size: 1 << 20}
+	spec.LineSizes = wire.MeasureLines(0, sizes)
 	change(spec)
 	d.add(1, spec)
 	if slices.Contains(d.linesOn(1), 2) {
@@ -57,49 +58,6 @@ func sendingDesk(t *testing.T, change func(*wire.Spec), sizes ...uint64) (d *des
 }
 
 func asItIs(*wire.Spec) {}
-
-func TestAMemberWithoutRoomGetsTheSmallestLines(t *testing.T) {
-	d, small, large := sendingDesk(t, asItIs, 900, 900, 900, 20, 10)
-	d.refuseOn(small, true)
-	d.wantLines(small, 5)
-	d.end(d.state.OpenOn(small)[0], time.Second)
-	d.wantLines(small, 4)
-	d.end(d.state.OpenOn(small)[0], time.Second)
-	d.wantLines(small)
-	d.end(d.state.OpenOn(large)[0], time.Second)
-	d.wantLines(large, 2) // at once, without a back-off
-	d.pass(place.FirstDiskPause)
-	d.wantLines(small, 3) // somebody may have made room
-}
-
-func TestOnlyTheLastMemberThatMayHaveRoomMayFailATask(t *testing.T) {
-	d, small, other := sendingDesk(t, asItIs, 900, 900)
-	d.checkStarts(nil) // the other member need not report
-	mayFail := func() bool {
-		line := d.state.OpenOn(small)[0]
-		return !d.chooser.HasRoomElsewhere(d.now, d.grants.Of(core.TaskID(line.Id)).Run, line)
-	}
-	for range 20 { // minutes in which the other member is busy
-		d.refuseOn(small, true)
-		d.after(place.MaxDiskPause)
-		d.settle()
-		d.wantLines(small, 2)
-		if mayFail() {
-			t.Fatal("line 2 may fail, want it to wait for the busy member")
-		}
-	}
-	for tries := 0; len(d.linesOn(small)) == 0 || !mayFail(); tries++ {
-		if tries == 200 {
-			t.Fatal("no line may fail although no member has room")
-		}
-		for _, node := range []core.NodeID{small, other} {
-			if len(d.linesOn(node)) > 0 {
-				d.refuseOn(node, true)
-			}
-		}
-		d.pass(2 * time.Second)
-	}
-}
 
 // fenceOn returns the fence of a member's only attempt.
 func (d *desk) fenceOn(node core.NodeID) core.Fence {

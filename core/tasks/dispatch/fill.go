@@ -121,7 +121,7 @@ func (p *pass) startOverdue() {
 		}
 		r := p.request(p.now, l, l.First())
 		h := p.choose(l, r).Host
-		if h == nil || p.chooser.HasRefused(h, r.Payload()) { // a try there must not use up its turn
+		if h == nil {
 			continue
 		}
 		p.queue.Promote(p.now, l)
@@ -217,14 +217,15 @@ func (p *pass) startOn(l *queue.Lane, r *place.Request, h *fleet.Host) {
 			return len(e.Tried) == 0 && !task.HasKeys(e.Spec) && p.waitingRecord(e) != nil
 		})
 	} else if p.chooser.HasSlowLink(h, r.Parent) {
-		if smallest := l.Smallest(queue.ByFiles, p.mayStartOutOfTurn); smallest > 0 {
-			if other := p.request(p.now, l, l.At(smallest)); p.chooser.Accepts(other, h) {
-				i = smallest
-				r = other
-			}
+		i = l.Smallest(queue.ByFiles, p.mayStartOutOfTurn)
+	}
+	if i > 0 {
+		if other := p.request(p.now, l, l.At(i)); p.chooser.Accepts(other, h) {
+			p.assign(p.now, l, i, other, h, inTurn)
+			return
 		}
 	}
-	p.assign(p.now, l, i, r, h, inTurn)
+	p.assign(p.now, l, 0, r, h, inTurn)
 }
 
 // postpone takes the first task out of its lane until the end of the pass, and counts it so many times against lookahead.

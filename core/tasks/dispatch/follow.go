@@ -122,7 +122,7 @@ func (m *Machine) refresh(now core.Instant, t *wire.Task) {
 		m.followAttempt(now, t, open)
 	case t.Status != ledger.Queued || t.Held:
 	case m.fleet.Plan(id) != nil: // it has come back to the queue while a plan is under way, which decides
-	case closed != nil && m.seeksOtherHost(now, closed, t):
+	case closed != nil && m.seeksOtherHost(closed, t):
 		if e := m.queue.Enter(t, now); e != nil {
 			e.Resume(saved)
 			m.push(e)
@@ -134,11 +134,11 @@ func (m *Machine) refresh(now core.Instant, t *wire.Task) {
 
 // seeksOtherHost reports whether a grant was given back only because of its host's link or disk. Its task
 // then needs no back-off, because the host is what has to pause.
-func (m *Machine) seeksOtherHost(now core.Instant, g *grants.Grant, t *wire.Task) bool {
+func (m *Machine) seeksOtherHost(g *grants.Grant, t *wire.Task) bool {
 	if !task.WasGivenBack(t) || t.NotBeforeNanos > m.opt.Wall() {
 		return false
 	}
-	return g.Moved() || g.LackedRoom && m.chooser.MayHaveRoom(now, g.Spec, g.Payload)
+	return g.Moved() || g.LackedRoom && !g.Spec.All
 }
 
 // followAttempt tells the runner of an open attempt, or that the attempt is cancelled.
@@ -162,9 +162,10 @@ func (m *Machine) openGrant(now core.Instant, t *wire.Task, open *wire.Attempt) 
 			Host:   m.fleet.Host(core.NodeID(open.Node)),
 			Extra:  open.Reserve,
 		},
-		Fence:   core.Fence(open.Fence),
-		Granted: now,
-		Since:   now,
+		Fence:    core.Fence(open.Fence),
+		Instance: core.Instance(open.Instance),
+		Granted:  now,
+		Since:    now,
 	}
 	inherited := now == m.fleet.Led || m.backlog.incomplete() && run.Fence.Index() <= m.ledIndex
 	if inherited {
@@ -194,20 +195,19 @@ func (m *Machine) closeGrant(now core.Instant, g *grants.Grant) {
 	}
 	m.fleet.RemoveRun(now, g.Run)
 	if !g.Sending {
-		m.slotsFreed(now, g.Run)
+		m.slotsFreed(g.Run)
 	}
 }
 
 // noteSending frees the slots of a run that only hands over its results.
 func (m *Machine) noteSending(now core.Instant, run *fleet.Run) {
 	if m.fleet.MarkSending(now, run) {
-		m.slotsFreed(now, run)
+		m.slotsFreed(run)
 	}
 }
 
 // slotsFreed records that the fleet has freed the slots of a run.
-func (m *Machine) slotsFreed(now core.Instant, run *fleet.Run) {
+func (m *Machine) slotsFreed(run *fleet.Run) {
 	m.queue.Release(run.Job, run.Width)
 	m.freed[run.Host] = true
-	m.chooser.NoteFreed(now, run)
 }

@@ -243,10 +243,10 @@ func checkKeptForOwnLane(t *testing.T, putBack func(*Machine, *queue.Entry)) {
 	putBack(d.Machine, e)
 	res := d.reservationIn("")
 	after := d.queue.Lane(res.Lane)
-	if after == nil || after == before || !d.chooser.MayKeep(d.now, d.request(d.now, after, e), res.Host) {
+	if after == nil || after == before || !d.chooser.MayKeep(d.request(d.now, after, e), res.Host) {
 		t.Error("the member is kept from the task for which it is kept")
 	}
-	if d.chooser.MayKeep(d.now, d.chooser.Plain(&task.Info{Spec: small}, task.Lane{}), res.Host) {
+	if d.chooser.MayKeep(d.chooser.Plain(&task.Info{Spec: small}, task.Lane{}), res.Host) {
 		t.Error("the member is not kept from another task")
 	}
 }

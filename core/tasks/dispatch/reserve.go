@@ -55,7 +55,7 @@ func (p *pass) isWanted(res *place.Reservation) bool {
 	if p.gates.IsParked(t) || p.gates.AwaitsEarlierRun(res.Task.Parent) {
 		return false
 	}
-	return p.chooser.MayKeep(p.now, p.chooser.NewRequest(p.now, res.Task, res.Lane), res.Host)
+	return p.chooser.MayKeep(p.chooser.NewRequest(p.now, res.Task, res.Lane), res.Host)
 }
 
 // review updates a reservation. It returns false if the reservation must end.
@@ -168,7 +168,7 @@ func (p *pass) deservesRoom(l *queue.Lane, hosts []*fleet.Host) bool {
 		return false
 	}
 	mayReserve := func(r *place.Request) bool {
-		return slices.ContainsFunc(hosts, func(h *fleet.Host) bool { return p.chooser.MayReserve(p.now, r, h, l.Cutoff()) })
+		return slices.ContainsFunc(hosts, func(h *fleet.Host) bool { return p.chooser.MayReserve(r, h, l.Cutoff()) })
 	}
 	if !mayReserve(p.plain(l)) { // most lanes fail here, without the cost of a whole request
 		return false

@@ -27,10 +27,11 @@ func (p *pass) startSmallest() {
 	if scansNeeds {
 		p.nextScan = p.now.Add(scanEvery)
 	}
+	var tooLarge []*queue.Lane
 	for _, l := range slices.Clone(p.queue.Lanes()) {
 		for p.hidesSmallerFiles(l) {
-			p.passAgainAt(p.now.Add(scanEvery)) // the pause will end
 			if !p.serveSmallest(l, queue.ByFiles) {
+				tooLarge = append(tooLarge, l)
 				break
 			}
 		}
@@ -42,15 +43,9 @@ func (p *pass) startSmallest() {
 			p.serveSmallerNeeds(l)
 		}
 	}
-	if !p.chooser.AnyDiskIsFull(p.now) {
-		return
-	}
-	for _, l := range slices.Clone(p.queue.Lanes()) { // last, because these tries would keep the slots from work that fits
-		for p.hidesSmallerFiles(l) {
-			p.passAgainAt(p.now.Add(scanEvery))
-			if !p.serveMisfit(l) {
-				break
-			}
+	for _, l := range tooLarge { // last, because these tries would keep the slots from work that fits
+		p.passAgainAt(p.now.Add(scanEvery)) // a pause may end
+		for p.hidesSmallerFiles(l) && p.serveMisfit(l) {
 		}
 	}
 }
@@ -83,14 +78,12 @@ func (p *pass) fitsBesideOlder(l *queue.Lane, need []*wire.Amount) bool {
 
 // hidesSmallerFiles reports whether a host has a free slot, but no room for the files of a lane's first task.
 func (p *pass) hidesSmallerFiles(l *queue.Lane) bool {
-	if !p.chooser.AnyDiskIsFull(p.now) || l.Len() == 0 {
+	if l.Len() == 0 || l.First().Payload.Bytes == 0 || l.First().Target != 0 {
 		return false
 	}
-	payload := l.First().Payload()
-	if payload.Size == 0 || l.First().Target != 0 {
-		return false
-	}
-	return slices.ContainsFunc(p.free, func(h *fleet.Host) bool { return h.Ready() && p.chooser.PausesFor(p.now, h, payload) })
+	return slices.ContainsFunc(p.free, func(h *fleet.Host) bool {
+		return h.Ready() && l.First().Payload.Bytes > h.DiskFree(p.now) && p.chooser.Objection(p.plain(l), h) == place.None
+	})
 }
 
 // serveSmallest starts the smallest task behind the first of a lane. It returns false if it cannot.
@@ -121,6 +114,7 @@ func (p *pass) requestSmallest(l *queue.Lane, size func(*queue.Entry) float64) (
 func (p *pass) startOutOfTurn(l *queue.Lane, i int, r *place.Request, candidates []*fleet.Host) bool {
 	h := p.chooser.Best(r, candidates, p.opt.Rand)
 	if h == nil {
+		p.noteMemoryWait(p.now, l, r)
 		return false
 	}
 	p.assign(p.now, l, i, r, h, outOfTurn)

@@ -61,7 +61,7 @@ func (m *Machine) whyNotItsTurn(now core.Instant, t *wire.Task) (string, core.Ca
 func (m *Machine) whyNoHost(r *place.Request, t *wire.Task, verdicts []verdict) (string, core.Cause) {
 	able := slices.DeleteFunc(slices.Clone(verdicts), func(v verdict) bool { return v.reason.Bars() })
 	if len(able) == 0 {
-		return m.whyAllBarred(r, t, verdicts)
+		return m.whyAllBarred(r, verdicts)
 	}
 	ahead := m.aheadText(t)
 	free := slices.DeleteFunc(slices.Clone(able), func(v verdict) bool { return !v.host.Ready() })
@@ -101,8 +101,18 @@ func groupText(verdicts []verdict) string {
 	return hostlist.Some(names) + " " + verdicts[0].text
 }
 
+// diskText says that no host has room for a task's files. It names the host with the most room.
+func (m *Machine) diskText(r *place.Request, full []verdict) string {
+	best := slices.MaxFunc(full, func(a, b verdict) int { return cmp.Compare(a.host.DiskSize(), b.host.DiskSize()) })
+	text := "its files do not fit on any member now: " + best.host.Name + " " + best.text
+	if m.chooser.FitsNowhere(r) {
+		text += "; it fails after " + core.FormatDuration(core.DiskStall) + " without room"
+	}
+	return text
+}
+
 // whyAllBarred says why no host would get a task even if it were idle.
-func (m *Machine) whyAllBarred(r *place.Request, t *wire.Task, verdicts []verdict) (string, core.Cause) {
+func (m *Machine) whyAllBarred(r *place.Request, verdicts []verdict) (string, core.Cause) {
 	if r.AvoidsFailing() {
 		return "the members that may run it pause", core.CauseOther
 	}
@@ -110,7 +120,7 @@ func (m *Machine) whyAllBarred(r *place.Request, t *wire.Task, verdicts []verdic
 		return groupText(unmeasured), core.CauseOther
 	}
 	if full := withReason(verdicts, place.DiskFull); len(full) > 0 {
-		return cmp.Or(t.Reason, groupText(full)) + "; it is tried again within " + core.FormatDuration(place.MaxDiskPause), core.CauseBackoff
+		return m.diskText(r, full), core.CauseBackoff
 	}
 	var only *fleet.Host
 	if r.Spec.On != "" {

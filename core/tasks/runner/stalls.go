@@ -16,8 +16,7 @@ type stalls map[string]*stall
 
 // A stall is a period in which no attempt of a job has found room.
 type stall struct {
-	since, last core.Instant         // its first and its latest refusal
-	refused     map[core.TaskID]bool // the tasks and elements that were given back
+	since, last core.Instant // its first and its latest refusal
 }
 
 // jobOf returns a key that the elements of one task share.
@@ -35,20 +34,14 @@ func (s stalls) overdue(now core.Instant, a *attempt) bool {
 	return job != nil && now.Sub(job.last) < core.DiskStall && now.Sub(job.since) >= core.DiskStall
 }
 
-// refuse records that an attempt has found no room, and reports whether it may fail. Each task
-// is given back once first, so that a machine with room gets its chance.
-func (s stalls) refuse(now core.Instant, a *attempt) (mayFail bool) {
+// refuse records that an attempt has found no room.
+func (s stalls) refuse(now core.Instant, a *attempt) {
 	maps.DeleteFunc(s, func(_ string, job *stall) bool { return now.Sub(job.last) >= core.DiskStall })
 	key := jobOf(a.spec)
-	job := s[key]
-	if job == nil {
-		job = &stall{since: now, refused: map[core.TaskID]bool{}}
-		s[key] = job
+	if s[key] == nil {
+		s[key] = &stall{since: now}
 	}
-	mayFail = job.refused[a.task] && now.Sub(job.since) >= core.DiskStall
-	job.last = now
-	job.refused[a.task] = true
-	return mayFail
+	s[key].last = now
 }
 
 // end records that an attempt has found room.
@@ -62,7 +55,8 @@ func (s stalls) end(a *attempt) {
 // the leader knows of no other machine that may have room.
 func (m *Machine) lackedRoom(now core.Instant, a *attempt, shortage string) {
 	limit := core.FormatDuration(core.DiskStall)
-	if m.stalls.refuse(now, a) && !a.roomElsewhere {
+	m.stalls.refuse(now, a)
+	if m.stalls.overdue(now, a) && !a.roomElsewhere {
 		a.fetching = false
 		why := fmt.Sprintf("its files have not fit on this member for %s: %s", limit, shortage)
 		m.end(now, a, &wire.Result{Exit: int32(core.CodeTaskLost), Error: why})

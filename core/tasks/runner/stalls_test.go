@@ -39,8 +39,7 @@ func TestAJobWithoutRoomFailsAfterTenMinutes(t *testing.T) {
 		{0, 1, false, false},
 		{9, 1, false, false},
 		{10, 1, false, true},
-		{10, 2, false, false}, // another member may have room for it
-		{11, 2, false, true},
+		{10, 2, false, true},
 		{11, 3, true, false},
 		{12, 2, false, false},
 		{30, 2, false, false}, // it has not been here meanwhile

@@ -50,9 +50,9 @@ var placementBugs = []bug{
 		"if false {",
 	}}}, placementSearch},
 	{mutant{"placement: a disk that was full gets no files again", []change{{
-		"core/tasks/dispatch/place/disks.go",
-		"s.until = now.Add(s.pause)",
-		"s.until = now.Add(refusalLife)",
+		"core/tasks/dispatch/fleet/disk.go",
+"{ h.disk.report = room }",
+"{\n\tif h.disk.report == nil || room.GetTotalBytes() < h.DiskSize() {\n\t\th.disk.report = room\n\t}\n}",
 	}}}, placementSearch},
 	{mutant{"placement: a new leader does not wait for a roomier machine", []change{{
 		"core/tasks/dispatch/place/memory.go",
@@ -61,13 +61,13 @@ var placementBugs = []bug{
 	}}}, placementSearch},
 	{mutant{"placement: a small disk gets only the largest lines", []change{{
 		"core/tasks/dispatch/smallest.go",
-		"if !p.chooser.AnyDiskIsFull(p.now) || l.Len() == 0 {",
-		"if p.now >= 0 {",
+"if l.Len() == 0 || l.First().Payload.Bytes == 0 ||",
+"if l.Len() >= 0 ||",
 	}}}, placementSearch},
 	{mutant{"placement: a line fails although another machine has room", []change{{
 		"core/tasks/runner/stalls.go",
-		"m.stalls.refuse(now, a) && !a.roomElsewhere",
-		"m.stalls.refuse(now, a)",
+		"m.stalls.overdue(now, a) && !a.roomElsewhere",
+		"m.stalls.overdue(now, a)",
 	}}}, placementSearch},
 	{mutant{"placement: a line stays behind a slow link", []change{{
 		"core/tasks/dispatch/runners.go",

@@ -90,7 +90,9 @@ func (f *Fleet) RemovePlan(p *Plan) {
 type Run struct {
 	Claim
 	Fence core.Fence
-	Key   estimate.Key
+	// Instance is that of its host when the log granted it.
+	Instance core.Instance
+	Key      estimate.Key
 	// Granted is when this leader first saw the grant.
 	Granted core.Instant
 	// Begun says that the attempt has had a slot since the time Since. Until then it waits on its host for one.
@@ -98,7 +100,7 @@ type Run struct {
 	Since core.Instant
 	// Started says that its runner has reported that it runs, or how it ended. Package grants sets it.
 	Started bool
-	// LackedRoom says that its runner has given it back for lack of room on its disk. Package place sets it.
+	// LackedRoom says that its runner has given it back for lack of room on its disk.
 	LackedRoom bool
 	// Sending says that it only hands over its results, and that its slots are free.
 	Sending bool

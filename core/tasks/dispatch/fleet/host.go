@@ -48,6 +48,7 @@ type Host struct {
 	wide    int // the slots that Runs and Plans take beyond one each
 	sending int // its open grants that are not in Runs
 	memory  memoryReport
+	disk    disk
 	cache   cache
 }
 

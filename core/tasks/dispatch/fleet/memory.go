@@ -109,7 +109,7 @@ func (h *Host) IsUnmeasured(now core.Instant) bool {
 	return !h.Known && h.IsUp() && h.ReportsMemory() && now.Sub(h.Arrived) < ReportWait
 }
 
-// MemoryText formats an amount of memory.
-func MemoryText(bytes uint64) string {
+// BytesText formats an amount of memory, or of room on a disk.
+func BytesText(bytes uint64) string {
 	return (&wire.Amount{Name: wire.Memory, Amount: bytes}).Quantity()
 }

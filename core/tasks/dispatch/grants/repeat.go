@@ -71,7 +71,7 @@ func (tr *Tracker) sendGrant(now core.Instant, g *Grant) {
 		AgeNanos:      int64(now.Sub(g.Granted)),
 		Reserve:       g.Extra,
 		LocalKey:      key,
-		RoomElsewhere: tr.opt.RoomElsewhere(now, g.Run, t),
+		RoomElsewhere: tr.opt.RoomElsewhere(g.Run, t),
 	}})
 }
 
@@ -83,6 +83,7 @@ func specOf(t *wire.Task) *wire.Spec {
 	spec := proto.CloneOf(ledger.StepSpec(t))
 	spec.Avoid = nil // it is for the leader alone
 	spec.LineWeights = nil
+	spec.LineSizes = nil
 	if t.N == 0 {
 		return spec
 	}

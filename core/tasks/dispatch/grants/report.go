@@ -32,6 +32,8 @@ type Report struct {
 	ShortOfMemory []core.Fence
 	// Memory is nil unless the machine has measured its memory lately.
 	Memory *wire.MemoryRoom
+	// Disk is nil until the machine has measured its disk.
+	Disk *wire.DiskRoom
 	// Sending has those whose processes have ended, and whose results are being handed over. Failed has
 	// those of Sending that have not succeeded.
 	Sending, Failed []core.Fence
@@ -72,6 +74,7 @@ func (tr *Tracker) Reported(now core.Instant, h *fleet.Host, report Report) {
 		tr.noteFarewell(now, h, report)
 	}
 	tr.recallWaiting(now, h, report.Waiting)
+	h.ReportDisk(report.Disk)
 	// The memory and the attempts that lack it come in one report, so that such a task does not return
 	// to the host until the figures have changed.
 	h.ReportMemory(report.Memory, held, now.Add(fleet.MemoryReportLife+tr.opt.Overload.Slack()))

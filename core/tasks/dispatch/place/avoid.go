@@ -32,7 +32,7 @@ type avoidance struct {
 
 // avoid decides which hosts a task avoids now.
 func (c *Chooser) avoid(r *Request) {
-	r.fullDisks = r.now < c.fullUntil && r.Payload().Size > 0
+	r.fullDisks = r.Payload.Bytes > 0
 	if r.Pinned() {
 		return
 	}
@@ -151,8 +151,6 @@ func (c *Chooser) avoidTried(r *Request) {
 		return
 	}
 	waited := r.now.Sub(r.Since)
-	// A task whose files fit nowhere must try each host before it can fail, whether the host pauses or not.
-	fitsNowhere := c.FitsNowhere(r)
 	runsSoon := func(h *fleet.Host) bool {
 		if !h.Usable() {
 			return false
@@ -160,7 +158,7 @@ func (c *Chooser) avoidTried(r *Request) {
 		if r.Unstarted && waited < exclude.MaxWait {
 			return r.suits(h) && !slices.Contains(r.hadIt, h.ID)
 		}
-		if reason := c.Objection(r, h); reason != None && (reason != DiskFull || !fitsNowhere) {
+		if c.Objection(r, h) != None {
 			return false
 		}
 		return c.HasRoom(r, h) || h.RoomIn(r.now, h.NeedOf(r.Spec))+waited.Seconds() <= ElsewhereWait.Seconds()

@@ -28,7 +28,7 @@ func (c *Chooser) reservationAgainst(r *Request, h *fleet.Host, need []*wire.Amo
 // are worth, and then the longer wait does.
 func (c *Chooser) goesBefore(r *Request, res *Reservation) bool {
 	switch {
-	case c.IsTooSmall(res.reviewed, res.Host, r.Payload()): // it would only be given back, again and again
+	case isTooSmall(res.Host, r.Info): // it would only be given back, again and again
 		return false
 	case res.Task.YieldsTo(res.reviewed, r.Spec.Priority):
 		return true

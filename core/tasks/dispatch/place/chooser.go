@@ -37,8 +37,6 @@ type Chooser struct {
 	reserved     map[*fleet.Host][]*Reservation
 	failures     exclude.Tracker
 	traffic      map[core.TaskID]*listTraffic // by list
-	disks        map[*fleet.Host]*disk
-	fullUntil    core.Instant // until when any host's lack of room on its disk counts
 
 	// These save allocations.
 	matches []*fleet.Host
@@ -54,7 +52,6 @@ func New(f *fleet.Fleet, q Queue, opt Options) *Chooser {
 		filters:  newFilterSets(),
 		reserved: map[*fleet.Host][]*Reservation{},
 		traffic:  map[core.TaskID]*listTraffic{},
-		disks:    map[*fleet.Host]*disk{},
 	}
 }
 
@@ -104,7 +101,6 @@ func (c *Chooser) hostsThat(match func(*fleet.Host) bool) []*fleet.Host {
 // ForgetHost forgets what was learned about a host.
 func (c *Chooser) ForgetHost(h *fleet.Host) {
 	c.failures.Forgive(h.ID, func(exclude.Job) bool { return true })
-	delete(c.disks, h)
 	for len(c.reserved[h]) > 0 {
 		c.Cancel(c.reserved[h][0])
 	}

@@ -87,12 +87,8 @@ func (c *Chooser) AvoidedText(r *Request, reason string) (text string) {
 	if i := slices.IndexFunc(hosts, r.avoidsAsFlapping); i >= 0 {
 		text += fmt.Sprintf("; %s was lost again and again", hosts[i].Name)
 	}
-	if i := slices.IndexFunc(hosts, func(h *fleet.Host) bool { return c.Objection(r, h) == DiskFull }); i >= 0 {
-		if reason == "" {
-			text += "; " + hosts[i].Name + " " + c.Text(r, hosts[i], DiskFull)
-		} else {
-			text += "; " + reason
-		}
+	if i := slices.IndexFunc(hosts, func(h *fleet.Host) bool { return c.Check(r, h) == DiskFull }); i >= 0 {
+		text += "; " + hosts[i].Name + " " + c.Text(r, hosts[i], DiskFull)
 	}
 	if r.Unstarted && len(r.hadIt) > 0 {
 		text += "; it " + reason + "; it waits up to " + core.FormatDuration(exclude.MaxWait) + " for another member"

@@ -30,6 +30,6 @@
 //
 // # Files
 //
-// A machine that has had no room for a task's files gets only smaller ones for a while (disks.go). A line
+// A task goes to a machine that reports room on its disk for the task's files (disks.go). A line
 // whose files arrive too slowly moves to an idle machine (links.go).
 package place

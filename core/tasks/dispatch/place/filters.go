@@ -92,7 +92,7 @@ func allFilters() []filter {
 		{FailedOriginal, eligible, pair.failedOriginal, says("failed the task that this one repeats")},
 		{HadItBefore, eligible, pair.hadItBefore, says("had it before, and others have not")},
 		{Unsuitable, eligible, pair.isUnsuitable, func(p pair) string { return ledger.Objection(p.r.Spec, p.h.Row) }},
-		{DiskFull, eligible, pair.lacksDisk, says("has lately had no room for files of this size")},
+		{DiskFull, eligible, pair.lacksDisk, pair.diskText},
 		{Unmeasured, eligible, pair.isUnmeasured, says("has yet to report its free memory")},
 		{ShortOfMemory, eligible, pair.isShortOfMemory, says("other programs leave too little memory")},
 
@@ -115,15 +115,17 @@ func (p pair) failsJob() bool       { return p.r.failuresOn(p.h).Paused }
 func (p pair) failedOriginal() bool { return slices.Contains(p.r.failedOriginal, uint64(p.h.ID)) }
 func (p pair) hadItBefore() bool    { return slices.Contains(p.r.hadIt, p.h.ID) }
 
-func (p pair) isNotNamed() bool {
-	switch on := p.r.Spec.On; on {
-	case "", p.h.Name:
-		return false
+func (p pair) isNotNamed() bool { return !p.c.isNamed(p.r.Spec, p.h) }
+
+// isNamed reports whether a task has no --on, or its --on means this host.
+func (c *Chooser) isNamed(spec *wire.Spec, h *fleet.Host) bool {
+	switch spec.On {
+	case "", h.Name:
+		return true
 	case ledger.OnLeader:
-		return !p.c.fleet.IsLeader(p.h)
-	default:
-		return on != p.h.ID.String()
+		return c.fleet.IsLeader(h)
 	}
+	return spec.On == h.ID.String()
 }
 
 // isEvicting reports whether a drain would take the grant back at once. Other tasks find the host Unsuitable.
@@ -151,8 +153,8 @@ func (p pair) failuresText() string {
 }
 
 func (p pair) memoryText() string {
-	reserved := fleet.MemoryText(p.h.MemoryReserved())
-	return fmt.Sprintf("tasks have reserved %s of the %s of memory that other programs leave", reserved, fleet.MemoryText(p.h.MemoryRoom()))
+	reserved := fleet.BytesText(p.h.MemoryReserved())
+	return fmt.Sprintf("tasks have reserved %s of the %s of memory that other programs leave", reserved, fleet.BytesText(p.h.MemoryRoom()))
 }
 
 func (p pair) poolShareText() string {

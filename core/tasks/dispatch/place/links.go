@@ -69,8 +69,8 @@ func (c *Chooser) learnFetchTime(now core.Instant, run *fleet.Run, r *wire.Resul
 	if stats.size == 0 || seconds < stats.least {
 		stats.least = seconds
 	}
-	if run.Payload.Size >= stats.size {
-		stats.size = run.Payload.Size
+	if run.Payload.Weight >= stats.size {
+		stats.size = run.Payload.Weight
 		stats.seconds = seconds
 	}
 	traffic.hosts[run.Host] = stats
@@ -138,9 +138,9 @@ func (c *Chooser) Destination(now core.Instant, run *fleet.Run, isMoving bool, i
 	for _, h := range idle {
 		// The time for the files counts twice, so that hosts behind one slow link do not move lines back and forth.
 		// The command takes its time on either host, so a wild estimate must not keep the line where it is.
-		whole := 2*traffic.hosts[h].timeFor(run.Payload.Size) + min(h.Seconds(length), traffic.longest)
+		whole := 2*traffic.hosts[h].timeFor(run.Payload.Weight) + min(h.Seconds(length), traffic.longest)
 		isBetter := h != run.Host && whole < least
-		if isBetter && !c.mayLackRoom(now, h, run.Payload) && c.Accepts(r, h) {
+		if isBetter && c.Accepts(r, h) {
 			best = h
 			least = whole
 		}

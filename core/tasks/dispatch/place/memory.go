@@ -62,7 +62,7 @@ func (c *Chooser) hostsWithMemory(r *Request) []*fleet.Host {
 			return false
 		}
 		reason := c.Objection(r, h)
-		return reason == None || reason == DiskFull && !c.IsTooSmall(r.now, h, r.Payload())
+		return reason == None || reason == DiskFull && !isTooSmall(h, r.Info)
 	})
 }
 

@@ -51,19 +51,19 @@ type Reservation struct {
 }
 
 // MayReserve reports whether a host can be reserved for a task, whose older runs are those up to the cutoff.
-func (c *Chooser) MayReserve(now core.Instant, r *Request, h *fleet.Host, cutoff core.Instant) bool {
+func (c *Chooser) MayReserve(r *Request, h *fleet.Host, cutoff core.Instant) bool {
 	if !h.Known || !h.Usable() {
 		return false
 	}
 	if slices.ContainsFunc(c.reserved[h], func(res *Reservation) bool { return res.Lane == r.Lane }) {
 		return false
 	}
-	return h.FitsBesideOlder(h.NeedOf(r.Spec), cutoff) && c.MayKeep(now, r, h)
+	return h.FitsBesideOlder(h.NeedOf(r.Spec), cutoff) && c.MayKeep(r, h)
 }
 
 // MayKeep reports whether a task could start on a host once that has room.
-func (c *Chooser) MayKeep(now core.Instant, r *Request, h *fleet.Host) bool {
-	if c.IsTooSmall(now, h, r.Payload()) {
+func (c *Chooser) MayKeep(r *Request, h *fleet.Host) bool {
+	if isTooSmall(h, r.Info) {
 		return false
 	}
 	return c.MayRun(r, h) && c.reservationAgainst(r, h, h.NeedOf(r.Spec)) == nil
@@ -76,7 +76,7 @@ func (c *Chooser) NewReservation(r *Request, pool *fleet.Pool, cutoff core.Insta
 	var best *fleet.Host
 	soonest := math.Inf(1)
 	for _, h := range c.fleet.Hosts() {
-		if h.Pool != pool || !c.MayReserve(now, r, h, cutoff) {
+		if h.Pool != pool || !c.MayReserve(r, h, cutoff) {
 			continue
 		}
 		if in := h.RoomIn(now, h.NeedOf(r.Spec)); best == nil || in < soonest {

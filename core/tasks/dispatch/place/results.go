@@ -32,7 +32,6 @@ func (c *Chooser) LearnFromLedger(now core.Instant) {
 
 // LearnStart learns that the process of a run exists.
 func (c *Chooser) LearnStart(run *fleet.Run) {
-	c.noteRoom(run)
 	if t, open := c.opt.Ledger().OpenGrant(run.Fence); open {
 		c.blameFailedStarts(run, t)
 	}
@@ -46,7 +45,6 @@ func (c *Chooser) LearnResult(now core.Instant, run *fleet.Run, t *wire.Task, r 
 	if r.Good() {
 		c.forgive(run, t)
 		c.learnFetchTime(now, run, r)
-		c.noteRoom(run)
 	} else {
 		result.Failure = ledger.Ending(r)
 	}

@@ -1,40 +1,44 @@
 package task
 
 import (
+	"cmp"
+
 	"hb/core"
 	"hb/core/wire"
 )
 
-// A Payload is the files that a task brings. Only the sizes of one list can be compared, since the leader
-// knows them only relative to its mean. The zero value stands for no files.
+// A Payload is the files that a task brings. The zero value stands for no files.
 type Payload struct {
-	List core.TaskID // of an element; zero for a single task
-	Size float64     // of an element over the mean of its list; of a single task in bytes
-}
-
-func payloadOf(spec *wire.Spec, list core.TaskID, n uint32) Payload {
-	bytes := spec.GetFiles().GetSize() + spec.GetInput().GetSize()
-	switch {
-	case bytes == 0:
-		return Payload{}
-	case n == 0:
-		return Payload{Size: float64(bytes)}
-	case spec.LineWeight(n) > 0:
-		return Payload{list, spec.LineWeight(n)}
-	}
-	return Payload{list, 1}
+	// Bytes is how much room they take at most, and MinBytes how much at least.
+	Bytes, MinBytes uint64
+	// List is the parent of an element, and Weight the size of the element's own files over the mean of that list.
+	List   core.TaskID
+	Weight float64
 }
 
 // PayloadOf returns the files that a task brings.
-func PayloadOf(t *wire.Task) Payload { return payloadOf(t.Spec, JobOf(t).Parent, t.N) }
-
-// Payload returns the files that the task brings.
-func (t *Info) Payload() Payload { return payloadOf(t.Spec, t.Parent, t.N) }
-
-// SizeIn returns the payload's size if it can be compared with those of a list, or else 0.
-func (p Payload) SizeIn(list core.TaskID) float64 {
-	if p.List != list {
-		return 0
+func PayloadOf(t *wire.Task) Payload {
+	spec := t.Spec
+	files := min(spec.GetFiles().GetSize(), core.MaxBlobSize)
+	input := min(spec.GetInput().GetSize(), core.MaxBlobSize)
+	if files+input == 0 {
+		return Payload{}
 	}
-	return p.Size
+	var p Payload
+	if t.N > 0 {
+		p.List = core.TaskID(t.Parent)
+		p.Weight = cmp.Or(spec.LineWeight(t.N), 1)
+	}
+	least, most := files, files
+	switch {
+	case t.N == 0 || spec.Items == nil:
+	case spec.LineSizes != nil:
+		least, most = spec.LineSizes.Bounds(t.N)
+	default: // it was submitted below core.FeaturesLineSizes, so nobody knows which files the lines share
+		least = 0
+		most = uint64(p.Weight * float64(files) / float64(max(1, spec.Array)))
+	}
+	p.MinBytes = min(least, files) + input
+	p.Bytes = max(1, min(most, files)+input)
+	return p
 }

@@ -13,8 +13,8 @@ import (
 	"hb/core/wire"
 )
 
-// MaxTried is how many machines Info.Tried lists at most.
-const MaxTried = 16
+// maxTried is how many machines Info.Tried lists at most.
+const maxTried = 16
 
 // PriorityWorth is the head start that each level of priority gives a task.
 const PriorityWorth = 10 * time.Minute
@@ -40,8 +40,9 @@ type Info struct {
 	Target core.NodeID
 
 	// Key selects the estimate of the task's length, and Series the record of its failures.
-	Key    estimate.Key
-	Series exclude.Job
+	Key     estimate.Key
+	Series  exclude.Job
+	Payload Payload
 	// Tried lists the machines that have had the task; see TriedOf.
 	Tried    []core.NodeID
 	Attempts int
@@ -62,6 +63,7 @@ func Describe(l *ledger.State, t *wire.Task, since core.Instant) Info {
 		Target:   core.NodeID(t.Target),
 		Key:      KeyOf(t),
 		Series:   SeriesOf(l, t),
+		Payload:  PayloadOf(t),
 		Tried:    TriedOf(t),
 		Attempts: len(t.Attempts),
 		Retried:  t.Failures > 0,
@@ -137,7 +139,7 @@ func TriedOf(t *wire.Task) (tried []core.NodeID) {
 	for _, a := range slices.Backward(t.Attempts) {
 		failed = failed || a.Outcome == ledger.Ended
 		counts := a.Outcome == ledger.Ended || a.Result.GetUnstarted() || !failed && BringsFiles(t.Spec)
-		if id := core.NodeID(a.Node); counts && len(tried) < MaxTried && !slices.Contains(tried, id) {
+		if id := core.NodeID(a.Node); counts && len(tried) < maxTried && !slices.Contains(tried, id) {
 			tried = append(tried, id)
 		}
 	}
@@ -149,9 +151,11 @@ func WasGivenBack(t *wire.Task) bool {
 	if len(t.GetAttempts()) == 0 {
 		return false
 	}
-	last := t.Attempts[len(t.Attempts)-1]
-	return last.Result == nil && !last.Lost
+	return IsGivenBack(t.Attempts[len(t.Attempts)-1])
 }
+
+// IsGivenBack reports whether a closed attempt has neither ended nor been lost.
+func IsGivenBack(a *wire.Attempt) bool { return a.Result == nil && !a.Lost }
 
 // IsAlarm reports whether a task is a failure hook, or belongs to a schedule that waits for a
 // failure or a recovery.

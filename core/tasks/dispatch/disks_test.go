@@ -1,0 +1,153 @@
+package dispatch
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"hb/core"
+	"hb/core/consensus/ledger"
+	"hb/core/tasks/dispatch/fleet"
+	"hb/core/wire"
+)
+
+// hasDisk has a member report its attempts, and so much room for files.
+func (d *desk) hasDisk(node core.NodeID, bytes uint64) {
+	held := Held{Node: node, Instance: 1, Disk: &wire.DiskRoom{TotalBytes: bytes}}
+	for _, t := range d.state.OpenOn(node) {
+		held.Fences = append(held.Fences, core.Fence(ledger.OpenAttempt(t).Fence))
+	}
+	d.do(held)
+	d.settle()
+}
+
+// diskDesk leads members with so many slots each, and the given room on their disks.
+func diskDesk(t *testing.T, slots int, rooms ...uint64) *desk {
+	all := make([]int, len(rooms))
+	for i := range all {
+		all[i] = slots
+	}
+	d := newCurrentDesk(t, all...)
+	d.after(time.Second)
+	for i, room := range rooms {
+		d.hasDisk(core.NodeID(i+1), room)
+	}
+	return d
+}
+
+// sending returns a list whose lines have common bytes of shared files, and files of their own.
+func sending(common uint64, sizes ...uint64) *wire.Spec {
+	spec := listOf(sizes...)
+	spec.LineSizes = wire.MeasureLines(common, sizes)
+	spec.Files = &wire.Blob{Id: make([]byte, 32), Size: common}
+	for _, size := range sizes {
+		spec.Files.Size += size
+	}
+	return spec
+}
+
+func withFiles(bytes uint64) *wire.Spec {
+	spec := job()
+	spec.Files = &wire.Blob{Id: make([]byte, 32), Size: bytes}
+	return spec
+}
+
+// mayFail reports whether the runner of a member's only attempt may fail it for lack of room.
+func (d *desk) mayFail(node core.NodeID) bool {
+	t := d.state.OpenOn(node)[0]
+	return !d.chooser.HasRoomElsewhere(d.grants.Of(core.TaskID(t.Id)).Run, t)
+}
+
+func TestASmallDiskGetsTheLinesThatFitWithoutARefusal(t *testing.T) {
+	d := diskDesk(t, 1, 1000, 100)
+	d.add(1, sending(0, 900, 900, 900, 20, 10))
+	d.wantLines(1, 1)
+	for _, want := range []uint32{5, 4} {
+		d.wantLines(2, want)
+		d.end(d.state.OpenOn(2)[0], time.Second)
+	}
+	d.pass(time.Hour)
+	d.wantLines(2)
+	d.hasDisk(2, 900)
+	d.wantLines(2, 2)
+}
+
+func TestTheFilesOfAMembersTasksShareItsDisk(t *testing.T) {
+	d := diskDesk(t, 8, 1000)
+	d.add(1, sending(200, 100, 100, 100, 100))
+	d.wantLines(1, 1, 2, 3)
+	d.wantPlaced(2<<8, withFiles(101), 0)
+	d.wantPlaced(3<<8, withFiles(100), 1)
+}
+
+func TestAStaleReportCostsOneRefusalAndAPause(t *testing.T) {
+	d := diskDesk(t, 1, 1000)
+	d.add(1, sending(0, 900, 900, 10))
+	d.wantLines(1, 1)
+	d.refuseOn(1, true)
+	d.wantLines(1, 3) // smaller files may still fit
+	d.end(d.state.OpenOn(1)[0], time.Second)
+	d.pass(fleet.DiskPause - time.Second)
+	d.wantLines(1)
+	d.pass(2 * time.Second)
+	d.wantLines(1, 1)
+}
+
+func TestARefusedTaskGoesToAnotherMemberAtOnce(t *testing.T) {
+	d := diskDesk(t, 1, 1000, 1000)
+	d.add(1, withFiles(900))
+	first := core.NodeID(d.on(1))
+	d.refuseOn(first, true)
+	d.wantOn(1, uint64(3-first))
+}
+
+func TestATaskThatFitsNowhereStaysWithOneMemberThatMayFailIt(t *testing.T) {
+	d := diskDesk(t, 4, 100, 100, 100)
+	d.add(1, withFiles(900))
+	first := core.NodeID(d.on(1))
+	for range 30 {
+		if first == 0 || d.on(1) != uint64(first) || !d.mayFail(first) {
+			t.Fatalf("it is on member %d, want it on %d, which may fail it", d.on(1), first)
+		}
+		d.refuseOn(first, true)
+		d.wantOn(1, 0)
+		d.pass(fleet.DiskPause + time.Second)
+	}
+}
+
+func TestATaskDoesNotFailWhileABusyMemberHasRoom(t *testing.T) {
+	d := diskDesk(t, 1, 1000, 1000)
+	d.wantPlaced(2, jobOn("web2"), 2)
+	d.wantPlaced(1, withFiles(900), 1)
+	if d.mayFail(1) {
+		t.Error("it may fail, want it to wait for the busy member")
+	}
+	d.hasDisk(2, 899)
+	if !d.mayFail(1) {
+		t.Error("it may not fail although the other member has no room")
+	}
+}
+
+// A report cannot know every reason for a refusal, such as a quota.
+func TestATaskMayFailOnceAllMembersHaveRefusedItDespiteTheirReports(t *testing.T) {
+	d := diskDesk(t, 1, 1000, 1000)
+	d.add(1, withFiles(900))
+	first := core.NodeID(d.on(1))
+	if d.mayFail(first) {
+		t.Fatal("it may fail before the other member has had it")
+	}
+	d.refuseOn(first, true)
+	if !d.mayFail(3 - first) {
+		t.Error("it may not fail although the other member has refused it")
+	}
+}
+
+func TestTheReasonOfATaskWithoutRoomNamesTheBytes(t *testing.T) {
+	d := diskDesk(t, 4, 5<<20)
+	d.wantPlaced(2, withFiles(3<<20), 1)
+	d.wantPlaced(1, withFiles(4<<20), 0)
+	want := "web1 has room on its disk for 2M, and the files take 4M"
+	if got := d.Explain(d.now, d.task(1).Spec, tid(1)).Waits; !strings.HasSuffix(got, want) {
+		t.Errorf("it waits because %q, want it to end in %q", got, want)
+	}
+}
