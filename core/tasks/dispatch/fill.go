@@ -196,7 +196,6 @@ func (p *pass) serve(l *queue.Lane) bool {
 	case !e.IsApart() && (len(e.Tried) > 0 || l.Key.Job.Parent.IsZero()):
 		l.Take(0)
 		e.StepAsideForFailures()
-		e.Resume(l.SaveAge(p.now, e))
 		p.push(e)
 		p.passAgainAt(p.now.Add(lookAgain))
 	case len(e.Tried) > 0:

@@ -111,7 +111,6 @@ func (m *Machine) refresh(now core.Instant, t *wire.Task) {
 	id := core.TaskID(t.Id)
 	m.grants.TrackSuspended(t)
 	open := ledger.OpenAttempt(t)
-	saved := m.saved[id]
 	var closed *grants.Grant
 	if g := m.grants.Of(id); g != nil && uint64(g.Fence) != open.GetFence() {
 		m.closeGrant(now, g)
@@ -122,11 +121,8 @@ func (m *Machine) refresh(now core.Instant, t *wire.Task) {
 		m.followAttempt(now, t, open)
 	case t.Status != ledger.Queued || t.Held:
 	case m.fleet.Plan(id) != nil: // it has come back to the queue while a plan is under way, which decides
-	case closed != nil && m.seeksOtherHost(closed, t):
-		if e := m.queue.Enter(t, now); e != nil {
-			e.Resume(saved)
-			m.push(e)
-		}
+	case closed != nil && seeksOtherHost(closed, t):
+		m.enqueue(now, t)
 	default:
 		m.enqueueAfter(now, t, backOff(t, m.opt.Wall()))
 	}
@@ -134,11 +130,9 @@ func (m *Machine) refresh(now core.Instant, t *wire.Task) {
 
 // seeksOtherHost reports whether a grant was given back only because of its host's link or disk. Its task
 // then needs no back-off, because the host is what has to pause.
-func (m *Machine) seeksOtherHost(g *grants.Grant, t *wire.Task) bool {
-	if !task.WasGivenBack(t) || t.NotBeforeNanos > m.opt.Wall() {
-		return false
-	}
-	return g.Moved() || g.LackedRoom && !g.Spec.All
+func seeksOtherHost(g *grants.Grant, t *wire.Task) bool {
+	hasChoice := !g.Spec.All
+	return task.WasGivenBack(t) && hasChoice && (g.Moved() || g.LackedRoom)
 }
 
 // followAttempt tells the runner of an open attempt, or that the attempt is cancelled.
@@ -189,7 +183,6 @@ func (m *Machine) openGrant(now core.Instant, t *wire.Task, open *wire.Attempt) 
 func (m *Machine) closeGrant(now core.Instant, g *grants.Grant) {
 	m.grants.Close(g)
 	m.queue.EndPromotion(task.UserOf(g.Spec), g.Task)
-	delete(m.saved, g.Task)
 	if g.Host == nil {
 		return
 	}

@@ -142,7 +142,6 @@ func (m *Machine) prepare(now core.Instant, l *queue.Lane) bool {
 			}
 			l.Take(0)
 			e.AwaitKeys()
-			e.Resume(l.SaveAge(now, e))
 			m.push(e)
 		case m.gates.IsClosed(&e.Info):
 			return false

@@ -62,7 +62,7 @@ func (p *pass) serveSmallerNeeds(l *queue.Lane) {
 	// The older runs may never end, and only the first task of a lane has turns, grows overdue and gets reservations.
 	fits := func(need []*wire.Amount) bool { return p.fitsBesideOlder(l, need) }
 	if l.Len() > 1 && !fits(l.First().Spec.Need) && fits(least) {
-		for _, e := range l.Split(p.now, fits) {
+		for _, e := range l.Split(fits) {
 			p.push(e)
 		}
 	}

@@ -33,36 +33,6 @@ type age struct {
 	cutoff    core.Instant // when the last one did
 }
 
-// A SavedAge is the wait of a task that has left its lane without having had its turn. The lane to
-// which it comes gets that age.
-type SavedAge struct {
-	age        age
-	since      core.Instant // as in task.Info
-	left       core.Instant // when it left the lane
-	shortSince core.Instant // as in Lane
-}
-
-// SaveAge returns the wait of an entry that was just taken out of the lane.
-func (l *Lane) SaveAge(now core.Instant, e *Entry) *SavedAge {
-	return &SavedAge{age: l.age, since: e.Since, left: now, shortSince: l.shortSince}
-}
-
-// Resume gives the entry a saved wait, which may be nil.
-func (e *Entry) Resume(saved *SavedAge) {
-	if saved != nil {
-		e.saved = saved
-		e.Since = saved.since
-	}
-}
-
-// restoreAge gives the lane the age of a task that comes to it, unless the lane has had a turn since.
-func (l *Lane) restoreAge(saved *SavedAge) {
-	l.shortSince = cmp.Or(l.shortSince, saved.shortSince)
-	if l.age.since <= saved.left && l.age.overtaken < saved.age.overtaken {
-		l.age = saved.age
-	}
-}
-
 // A Start describes a task that starts.
 type Start struct {
 	Spec    *wire.Spec

@@ -58,10 +58,6 @@ func (l *Lane) IsMixed() bool { return l.mixed }
 func (l *Lane) push(e *Entry) {
 	l.mixed = l.mixed || e.Key.Job != l.weighed.Key.Job
 	l.noteNeed(e.Spec.Need)
-	if e.saved != nil {
-		l.restoreAge(e.saved)
-		e.saved = nil
-	}
 	l.entries.push(e)
 }
 
@@ -168,10 +164,9 @@ func (l *Lane) noteNeed(need []*wire.Amount) {
 }
 
 // Split removes the entries behind the first whose needs fit, and returns them. Push puts them into a lane of their own.
-func (l *Lane) Split(now core.Instant, fits func([]*wire.Amount) bool) (leave []*Entry) {
+func (l *Lane) Split(fits func([]*wire.Amount) bool) (leave []*Entry) {
 	var stay []*Entry
 	known := map[float64]bool{} // by needSize
-	saved := l.SaveAge(now, l.First())
 	for i, e := range l.entries.items {
 		if _, ok := known[e.needSize]; !ok {
 			known[e.needSize] = fits(e.Spec.Need)
@@ -181,7 +176,6 @@ func (l *Lane) Split(now core.Instant, fits func([]*wire.Amount) bool) (leave []
 			continue
 		}
 		e.needs += "<"
-		e.saved = saved
 		leave = append(leave, e)
 	}
 	l.entries.items = nil

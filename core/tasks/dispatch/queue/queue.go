@@ -56,8 +56,6 @@ type Entry struct {
 	needs string
 	keys  string
 	apart string
-	// saved is set on its way to a lane.
-	saved *SavedAge
 }
 
 // New returns an empty queue.
