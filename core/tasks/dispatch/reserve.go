@@ -153,9 +153,8 @@ func (p *pass) reserveIn(pool *fleet.Pool, hosts []*fleet.Host) {
 }
 
 // deservesRoom reports whether one of the hosts is to be reserved for the first task of a lane. A task that
-// needs more than a slot deserves that when it is overdue, or sooner if no other user who waits
-// has fewer slots. One with keys does when going first has not helped, because a key and a slot,
-// or two keys, were never free at once.
+// needs more than a slot deserves that once its patience is over. One with keys does when going first has
+// not helped, because a key and a slot, or two keys, were never free at once.
 func (p *pass) deservesRoom(l *queue.Lane, hosts []*fleet.Host) bool {
 	first := l.First()
 	needsKeys := first.Spec.Leased() && l.IsStarving() && l.IsOverdue(p.now)
@@ -183,24 +182,7 @@ func (p *pass) deservesRoom(l *queue.Lane, hosts []*fleet.Host) bool {
 	if needsKeys {
 		return true
 	}
-	if p.gates.Blocked(first.Spec, first.Parent) || p.chooser.AnyAccepts(r, p.free) {
-		return false
-	}
-	return l.IsOverdue(p.now) || !p.hasPoorerUser(l)
-}
-
-// hasPoorerUser reports whether a user with fewer slots than that of a lane waits for nothing but room.
-func (p *pass) hasPoorerUser(l *queue.Lane) bool {
-	user := l.Key.Job.User
-	slots := p.queue.Slots(user)
-	return slices.ContainsFunc(p.queue.Lanes(), func(other *queue.Lane) bool {
-		isPoorer := other.Key.Job.User.Pool == user.Pool && p.queue.Slots(other.Key.Job.User) < slots
-		if !isPoorer || other.Len() == 0 || p.gates.Blocked(other.First().Spec, other.First().Parent) {
-			return false
-		}
-		r := p.plain(other)
-		return slices.ContainsFunc(p.fleet.Hosts(), func(h *fleet.Host) bool { return p.chooser.MayRun(r, h) })
-	})
+	return !p.gates.Blocked(first.Spec, first.Parent) && !p.chooser.AnyAccepts(r, p.free)
 }
 
 // needsRoom reports whether a task needs more than a slot.
