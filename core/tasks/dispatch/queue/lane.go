@@ -175,7 +175,7 @@ func (l *Lane) Split(fits func([]*wire.Amount) bool) (leave []*Entry) {
 			stay = append(stay, e)
 			continue
 		}
-		e.needs += "<"
+		e.splits++
 		leave = append(leave, e)
 	}
 	l.entries.items = nil

@@ -1,8 +1,10 @@
 package queue
 
 import (
+	"cmp"
 	"maps"
 	"slices"
+	"unique"
 
 	"hb/core"
 	"hb/core/consensus/ledger"
@@ -52,10 +54,12 @@ type Entry struct {
 	needSize float64      // the sum of the parts that it needs of the largest machines
 	until    core.Instant // while it is set aside
 	// These are as in task.Lane.
-	kind  int
-	needs string
-	keys  string
-	apart string
+	group  unique.Handle[task.Group]
+	splits int
+	kind   int
+	needs  string
+	keys   string
+	apart  string
 }
 
 // New returns an empty queue.
@@ -92,6 +96,7 @@ func (q *Queue) Enter(t *wire.Task, since core.Instant) *Entry {
 		rank:     rankOf(t),
 		needs:    q.NeedClass(t.Spec),
 	}
+	e.group = unique.Make(task.GroupOf(&e.Info, e.Alarm))
 	e.kind = q.kindOf(&e.Info)
 	for _, a := range t.Spec.Need {
 		e.needSize += q.opt.PartOfLargest(t.Spec.Pool, a)
@@ -105,7 +110,7 @@ func (q *Queue) Leave(e *Entry) { delete(q.tickets, ticket{e.ID, e.Order}) }
 // Push adds an entry to its lane, which it creates if need be, and returns that lane.
 func (q *Queue) Push(e *Entry) *Lane {
 	job := q.shares.job(e.Job())
-	key := task.Lane{Group: groupOf(e), Kind: e.kind, Needs: e.needs, Job: job.key, Keys: e.keys, Apart: e.apart}
+	key := task.Lane{Group: e.group, Kind: e.kind, Needs: e.needs, Splits: e.splits, Job: job.key, Keys: e.keys, Apart: e.apart}
 	l := q.lanes[key]
 	if l == nil {
 		q.shares.add(job, 0, 1)
@@ -166,9 +171,11 @@ func (q *Queue) WaitOf(key task.Lane) (task.Wait, bool) {
 }
 
 // Work returns how many seconds the tasks should take that may run on the same machines as those of a lane.
+// For the zero lane, it counts the tasks that may run anywhere.
 func (q *Queue) Work(key task.Lane) (seconds float64) {
+	group := cmp.Or(key.Group, unique.Make(task.Group{}))
 	for _, l := range q.sorted {
-		if l.Key.Group == key.Group {
+		if l.Key.Group == group {
 			seconds += l.work()
 		}
 	}

@@ -2,6 +2,7 @@ package task
 
 import (
 	"cmp"
+	"unique"
 
 	"hb/core"
 )
@@ -9,12 +10,13 @@ import (
 // A Lane names the tasks of one job that are so alike that, if the first fits nowhere, hardly another does.
 // The zero value is the lane of a task that is not queued.
 type Lane struct {
-	// Group is equal for tasks that may run on the same machines.
-	Group string
+	Group unique.Handle[Group]
 	// Kind is equal for tasks of similar length, and Needs for tasks with similar needs.
 	Kind  int
 	Needs string
-	Job   Job
+	// Splits is how often a task has left a lane whose first task fits nowhere.
+	Splits int
+	Job    Job
 	// Keys is set once a task has found one of its keys taken. Until then it shares a lane
 	// with tasks that have other keys, so that there are few lanes however many keys there are.
 	Keys string
@@ -22,12 +24,15 @@ type Lane struct {
 	Apart string
 }
 
-// Compare orders lanes by their names.
+// Compare orders the lanes of queued tasks by their names.
 func (l Lane) Compare(o Lane) int {
+	if l.Group != o.Group {
+		return l.Group.Value().compare(o.Group.Value())
+	}
 	return cmp.Or(
-		cmp.Compare(l.Group, o.Group),
 		cmp.Compare(l.Kind, o.Kind),
 		cmp.Compare(l.Needs, o.Needs),
+		cmp.Compare(l.Splits, o.Splits),
 		l.Job.Compare(o.Job),
 		cmp.Compare(l.Keys, o.Keys),
 		cmp.Compare(l.Apart, o.Apart),
