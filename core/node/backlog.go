@@ -24,7 +24,7 @@ func FrameID(e *wire.Envelope) uint64 {
 	const odd = 0x9e3779b97f4a7c15 // spreads a number over all bits
 	switch body := e.Body.(type) {
 	case *wire.Envelope_Grant:
-		return body.Grant.GetFence()<<kindBits | kindGrant
+		return grantID(body.Grant.GetFence())
 	case *wire.Envelope_Kill:
 		if body.Kill.GetUnstarted() {
 			return body.Kill.GetFence()<<kindBits | kindRecall
@@ -52,6 +52,9 @@ func FrameID(e *wire.Envelope) uint64 {
 	}
 	return 0
 }
+
+// grantID returns the SendFrame.ID of the grant with a fence.
+func grantID(fence uint64) uint64 { return fence<<kindBits | kindGrant }
 
 // backlogged tells those who wait for a peer that the delay is this node's own.
 func (n *Node) backlogged(ev Backlogged) {

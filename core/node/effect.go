@@ -56,6 +56,11 @@ type (
 		ID uint64
 		// Urgent lets the frame overtake a backlog. It may then arrive twice.
 		Urgent bool
+		// Yields keeps the frame out of the way of others: if it would make a backlog, it waits on a
+		// connection of its own. It may then be overtaken, or lost without a StreamLost.
+		Yields bool
+		// Withdraws is the ID of a frame that yields and is no longer wanted, or 0. The driver drops it if it still waits.
+		Withdraws uint64
 		// RenewsLock marks an urgent frame whose successors cannot wait for a new connection.
 		RenewsLock bool
 		// Bypass lets a copy take a stream that the receiver has dialled, while the usual one is stuck.

@@ -13,7 +13,7 @@ import (
 // smallChunk is the most output that is not worth a connection of its own.
 const smallChunk = 4 << 10
 
-// classify marks the frame for an envelope as bulk or urgent, and gives it its ID. MustFollowKill reports
+// classify marks the frame for an envelope as bulk, urgent or yielding, and gives it its ID. MustFollowKill reports
 // whether the lease of an attempt could start it against an order that is on its way.
 func classify(f *SendFrame, e *wire.Envelope, mustFollowKill func(fence uint64) bool) {
 	f.ID = FrameID(e)
@@ -32,8 +32,13 @@ func classify(f *SendFrame, e *wire.Envelope, mustFollowKill func(fence uint64) 
 		f.RenewsLock = len(given.Locks) > 0
 		f.Bypass = f.RenewsLock
 		f.Urgent = f.RenewsLock || len(given.Fences) > 0 && !slices.ContainsFunc(given.Fences, mustFollowKill)
+	case *wire.Envelope_Grant:
+		// The log must not wait for grants, or nobody could cancel their tasks. A machine gets only
+		// one grant for each hb exec, and that has no time to wait for another connection.
+		f.Yields = !body.Grant.GetSpec().GetExec()
 	case *wire.Envelope_Kill:
 		f.Urgent = true // a runner that gets it before the grant refuses the grant
+		f.Withdraws = grantID(body.Kill.GetFence())
 	case *wire.Envelope_PathProbe, *wire.Envelope_ReadIndex, *wire.Envelope_ReadIndexed:
 		f.Urgent = true // a backlog must not be mistaken for a broken link, or for a lost majority
 	case *wire.Envelope_Propose:

@@ -24,6 +24,8 @@ type (
 		ID   uint64 // as in SendFrame
 		// Urgent puts the frame ahead of those that wait.
 		Urgent bool
+		// Withdraws is as in SendFrame.
+		Withdraws uint64
 	}
 	// DisconnectWorker closes a worker's connections, after the frames that were sent to it.
 	DisconnectWorker struct {
@@ -75,7 +77,7 @@ type workersHost struct{ n *Node }
 func (h workersHost) Send(to workers.Peer, e *wire.Envelope) {
 	var f SendFrame
 	classify(&f, e, h.n.work.MustFollowKill)
-	h.n.put(SendToWorker{Node: to.ID, Key: to.Key, On: to.Conn, Data: wire.EncodeEnvelope(e), ID: f.ID, Urgent: f.Urgent})
+	h.n.put(SendToWorker{Node: to.ID, Key: to.Key, On: to.Conn, Data: wire.EncodeEnvelope(e), ID: f.ID, Urgent: f.Urgent, Withdraws: f.Withdraws})
 }
 func (h workersHost) Disconnect(id core.NodeID, key workers.Key)       { h.n.put(DisconnectWorker{id, key}) }
 func (h workersHost) Pause(w workers.Peer, d time.Duration)            { h.n.put(PauseWorker{w.ID, w.Key, d}) }

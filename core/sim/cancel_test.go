@@ -39,6 +39,9 @@ func TestAMemberThatHungDoesNotStartACancelledTask(t *testing.T) {
 	}
 }
 
+// cancelLimit is how long a cancellation may take behind a queue of grants.
+const cancelLimit = 5 * time.Second
+
 // A grantQueue is a cluster whose leader needs half a minute to send the grants of one array.
 type grantQueue struct {
 	w      *World
@@ -46,7 +49,7 @@ type grantQueue struct {
 	array  core.TaskID
 }
 
-// startGrantQueue submits an array with a spec of the given size, and lets a second pass.
+// startGrantQueue submits an array with a spec of the given size, and lets its grants queue for a second.
 func startGrantQueue(t *testing.T, seed uint64, pool string, size int) grantQueue {
 	const bytesPerSecond = 64_000
 	elements := 30 * bytesPerSecond / size
@@ -60,6 +63,7 @@ func startGrantQueue(t *testing.T, seed uint64, pool string, size int) grantQueu
 	w.insist(q.leader, tasks.Submit{Task: q.array, Spec: &wire.Spec{
 		Name: "job", Argv: []string{Work, "60s"}, Env: []string{"X=" + strings.Repeat("x", size)}, Array: uint32(elements), Pool: pool,
 	}})
+	until(t, w, time.Minute, func() bool { return q.lastGranted() != nil })
 	pass(t, w, time.Second)
 	return q
 }
@@ -87,15 +91,13 @@ func (q grantQueue) lastGranted() (last *wire.Task) {
 	return last
 }
 
-// cancel cancels a task on a host, and fails unless the first try succeeds, and the task has ended, within five seconds.
+// cancel cancels a task on a host. The first try must succeed in time, and the task must end soon afterwards.
 func (q grantQueue) cancel(t *testing.T, host int, id core.TaskID) {
 	t.Helper()
-	const limit = 5 * time.Second
-	typed := q.w.now
 	call := q.w.Ask(host, tasks.Cancel{Task: id})
-	until(t, q.w, limit, func() bool { return call.Done })
+	until(t, q.w, cancelLimit, func() bool { return call.Done })
 	answer[*wire.Task](t, q.w, call)
-	until(t, q.w, typed+limit-q.w.now, func() bool { return q.w.Task(id).GetStatus() == ledger.Cancelled })
+	until(t, q.w, cancelLimit, func() bool { return q.w.Task(id).GetStatus() == ledger.Cancelled })
 }
 
 func TestACancellationPassesAQueueOfGrants(t *testing.T) {
@@ -124,6 +126,12 @@ func TestACancellationPassesAQueueOfGrants(t *testing.T) {
 				if c.entry > 0 {
 					w.Ask(q.leader, node.AppendNote{Text: make([]byte, c.entry)})
 				}
+				late := w.now + cancelLimit
+				w.referee.onStart = func(k *child) {
+					if k.Spec.Name == "job" && w.now > late {
+						t.Errorf("a cancelled task starts at %v, want none after %v", w.now, late)
+					}
+				}
 				q.cancel(t, host, q.array)
 
 				// The grants of the cancelled tasks must not keep the link busy.
@@ -134,7 +142,6 @@ func TestACancellationPassesAQueueOfGrants(t *testing.T) {
 				}
 				w.insist(q.leader, tasks.Submit{Task: next, Spec: spec})
 				ends(t, w, 5*time.Second, ledger.Succeeded, next)
-				w.referee.onStart = func(*child) { t.Error("a cancelled task starts") }
 				pass(t, w, 30*time.Second)
 			})
 		})

@@ -83,7 +83,7 @@ func (n *network) relay(from *host, e node.SendFrame) {
 		n.tunnels[t.key()] = t
 		oneWay += 4 * (n.roundTrip(from, via) + n.roundTrip(via, to)) // TCP, TLS, CONNECT, and TLS inside
 	}
-	next := parcel{data: e.Data, id: e.ID, due: n.w.now + oneWay}
+	next := parcel{data: e.Data, id: e.ID, withdraws: e.Withdraws, due: n.w.now + oneWay}
 	if n.enqueue(from, to, &t.outbox, next) && !t.moving {
 		t.moving = true
 		n.w.after(oneWay, func() { n.forward(t) })

@@ -19,18 +19,21 @@ type outbox struct {
 }
 
 func parcelOf(e node.SendFrame, whom core.NodeID) parcel {
-	p := parcel{whom: whom, data: e.Data, urgent: e.Urgent}
+	p := parcel{whom: whom, data: e.Data, urgent: e.Urgent, yields: e.Yields, withdraws: e.Withdraws}
 	if !e.Bulk { // its ID is for the side stream
 		p.id = e.ID
 	}
 	return p
 }
 
-// pop removes the first frame, which has arrived.
+// pop removes the first frame, which has arrived, and the withdrawn ones behind it.
 func (o *outbox) pop() parcel {
 	first := o.frames[0]
 	o.frames = o.frames[1:]
 	o.arrived++
+	for len(o.frames) > 0 && o.tracker.IsWithdrawn(o.frames[0].id) {
+		o.frames = o.frames[1:]
+	}
 	return first
 }
 
@@ -44,6 +47,7 @@ func (o *outbox) sample() backlog.Sample {
 
 // enqueue adds a frame to an outbox, and reports false if it drops the frame instead.
 func (n *network) enqueue(from, to *host, o *outbox, next parcel) bool {
+	o.tracker.Withdraw(next.withdraws)
 	if next.urgent && !to.isWorker() && o.sample().Waiting > backlog.Overtaken {
 		n.overtake(from, to, o, next)
 	}

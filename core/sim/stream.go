@@ -7,6 +7,7 @@ import (
 
 	"hb/core"
 	"hb/core/node"
+	"hb/netutil/backlog"
 )
 
 const (
@@ -35,6 +36,7 @@ type stream struct {
 	life        [2]int         // of the two processes it connects
 	ids         [2]core.NodeID // as their certificates say
 	there, back lane
+	aside       lane   // the side stream for frames that yield; here it breaks with the main one
 	accepted    bool   // the host has answered the dial
 	redialled   bool   // the dial replaces one that was not answered
 	made        bool   // something has arrived
@@ -55,11 +57,14 @@ type lane struct {
 
 // parcel is a frame, and for whom it is; 0: for whoever is there.
 type parcel struct {
-	whom   core.NodeID
-	data   []byte
-	id     uint64 // as in node.SendFrame
-	urgent bool
-	due    moment // when it can arrive at the earliest, on a long link
+	whom      core.NodeID
+	data      []byte
+	id        uint64 // as in node.SendFrame
+	urgent    bool
+	yields    bool
+	withdraws uint64
+	due       moment // when it can arrive at the earliest, on a long link
+	passed    int    // how much of data has passed a thin link
 }
 
 // frame sends one frame, as stream.Pool does: an answer on the stream of its question, if there is
@@ -104,8 +109,21 @@ func (n *network) frame(from *host, e node.SendFrame, whom core.NodeID) {
 		s = n.detour(s)
 	}
 	if s.used = n.w.now; !diverted {
-		n.put(s, &s.there, next)
+		s.aside.tracker.Withdraw(next.withdraws)
+		n.put(s, s.laneFor(next), next)
 	}
+}
+
+// laneFor returns the lane on which the dialler sends a frame, as Pool.QueueYielding chooses it.
+func (s *stream) laneFor(p parcel) *lane {
+	if !p.yields || s.there.tracker.Has(p.id) {
+		return &s.there
+	}
+	waiting := s.there.sample().Waiting + s.aside.sample().Waiting
+	if waiting+len(p.data) <= backlog.Overtaken && !s.aside.tracker.Has(p.id) {
+		return &s.there
+	}
+	return &s.aside
 }
 
 // dial begins to make a stream; nil: one of the two knows something against the other.
@@ -223,12 +241,20 @@ func (n *network) divert(from *host, frames []parcel, since moment) (unsent []pa
 // put sends a frame in one direction of a stream.
 func (n *network) put(s *stream, l *lane, next parcel) {
 	from, to := s.ends(l)
-	far := n.links[from.i][to.i].Delay
-	next.due = n.w.now + far
-	if n.enqueue(from, to, &l.outbox, next) && !l.moving {
-		l.moving = true
-		n.w.after(n.delay()+far+n.thin.frameDelay(s, l), func() { n.arrive(s, l) })
+	next.due = n.w.now + n.links[from.i][to.i].Delay
+	if n.enqueue(from, to, &l.outbox, next) {
+		n.start(s, l)
 	}
+}
+
+// start sends the first frame of a lane on its way, unless that is done. The side stream waits for the main one to be made.
+func (n *network) start(s *stream, l *lane) {
+	if l.moving || len(l.frames) == 0 || l == &s.aside && !s.made {
+		return
+	}
+	from, to := s.ends(l)
+	l.moving = true
+	n.w.after(n.delay()+n.links[from.i][to.i].Delay+n.thin.frameDelay(s, l), func() { n.arrive(s, l) })
 }
 
 // ends returns the sender and the receiver of one of the stream's lanes.
@@ -253,6 +279,10 @@ func (n *network) arrive(s *stream, l *lane) {
 	if l.moving = len(l.frames) > 0; !l.moving {
 		return
 	}
+	if n.thin.hasMoreOf(s, l) {
+		n.w.after(n.thin.frameDelay(s, l), func() { n.arrive(s, l) })
+		return
+	}
 	next := l.pop()
 	from, to := s.ends(l)
 	n.thin.noteDelay(from, to, span{next.due, n.w.now})
@@ -261,7 +291,7 @@ func (n *network) arrive(s *stream, l *lane) {
 		gap := time.Duration(n.luck.Int64N(int64(20*time.Microsecond))) + n.thin.frameDelay(s, l)
 		n.w.after(max(gap, l.frames[0].due-n.w.now), func() { n.arrive(s, l) })
 	}
-	if l == &s.there {
+	if l != &s.back {
 		s.spoken = n.w.now
 		n.answered(s)
 		if f := (node.Frame{From: ephemeral(s.from), Peer: s.ids[0], Data: next.data}); s.from.isWorker() {
@@ -294,6 +324,7 @@ func (n *network) moves(s *stream, l *lane) bool {
 			}
 			s.made, s.stalled, l.stuck = true, never, 0
 			delete(n.behind, [2]int{s.from.i, s.to.i})
+			n.start(s, &s.aside)
 			return true
 		}
 		n.lose(s, n.delay(), true) // reset: no such process
@@ -307,6 +338,7 @@ func (n *network) moves(s *stream, l *lane) bool {
 	rtt := n.roundTrip(s.from, s.to)
 	switch l.stuck = or(l.stuck, n.w.now); {
 	case !s.made || n.w.now-l.stuck < stallAfter+3*rtt:
+	case l == &s.aside: // nobody watches a side stream
 	case l == &s.there:
 		s.from.deliver(s.life[0], node.Stalled{To: s.to.addr})
 	default:
@@ -345,7 +377,7 @@ func (n *network) tooLarge(s *stream, l *lane) bool {
 	if !s.made {
 		return there || back
 	}
-	return len(l.frames) > 0 && len(l.frames[0].data) > smallPacket && (there && l == &s.there || back && l == &s.back)
+	return len(l.frames) > 0 && len(l.frames[0].data) > smallPacket && (there && l != &s.back || back && l == &s.back)
 }
 
 // answered sends on a stream on which its host has spoken what waits until that can be dialled.

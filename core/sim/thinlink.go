@@ -8,6 +8,9 @@ import (
 // packetOverhead is about the size of the headers around a datagram or a frame.
 const packetOverhead = 60
 
+// pieceSize is what the real transport has in flight to a host at least: two segments.
+const pieceSize = 3000
+
 // longestQueue is how long a datagram waits at most, because the real transport limits its streams to that.
 const longestQueue = 400 * time.Millisecond
 
@@ -25,15 +28,45 @@ type thinLink struct {
 	delays []span
 }
 
-// frameDelay enqueues the first frame of a lane. The others wait at their sender.
+// frameDelay enqueues the first frame of a lane. The others wait at their sender. Where grants queue, the
+// connections take turns with pieces of equal size instead, as they do with TCP's segments.
 func (l *thinLink) frameDelay(s *stream, way *lane) time.Duration {
 	from, to := s.ends(way)
-	return l.enqueue(from, to, len(way.frames[0].data))
+	first := way.frames[0]
+	takesTurns := len(s.aside.frames) > 0 && way != &s.back || to.isWorker() || first.passed > 0
+	switch {
+	case !l.carries(from, to) || !takesTurns:
+		return l.enqueue(from, to, len(first.data))
+	case first.passed == len(first.data):
+		return 0 // it was in the last piece
+	}
+	size := 0
+	for i := 0; i < len(way.frames) && size < pieceSize; i++ {
+		p := &way.frames[i]
+		part := min(len(p.data)-p.passed, pieceSize-size)
+		p.passed += part
+		size += part
+		if way != &s.there {
+			break // the next may yet be withdrawn
+		}
+	}
+	return l.enqueue(from, to, size)
+}
+
+// hasMoreOf reports whether only some pieces of a lane's first frame have passed. l may be nil.
+func (l *thinLink) hasMoreOf(s *stream, way *lane) bool {
+	first := way.frames[0]
+	return l.carries(s.ends(way)) && 0 < first.passed && first.passed < len(first.data)
+}
+
+// carries reports whether messages between two hosts cross the link. l may be nil.
+func (l *thinLink) carries(from, to *host) bool {
+	return l != nil && (from == l.host) != (to == l.host)
 }
 
 // enqueue returns how long a message takes to pass the link, or 0 if it does not cross it. l may be nil.
 func (l *thinLink) enqueue(from, to *host, size int) time.Duration {
-	if l == nil || (from == l.host) == (to == l.host) {
+	if !l.carries(from, to) {
 		return 0
 	}
 	free := &l.downFree

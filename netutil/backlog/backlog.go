@@ -2,15 +2,15 @@
 //
 // A protocol repeats a frame that gets no answer. On a thin link the first copy may not even have left, and
 // further copies only lengthen the wait. A queue sends in order, so the number of bytes that still wait tells
-// exactly which frames have left.
+// exactly which frames have left. A frame that is no longer wanted can be withdrawn while it waits.
 //
 // The package reads no clock and no socket, so that the simulator can use it, too.
 package backlog
 
 import "time"
 
-// Overtaken is the backlog, in bytes, above which an urgent frame gets a way around it. A link of
-// 1 Mbit/s takes 65 ms for that much.
+// Overtaken is the backlog, in bytes, above which an urgent frame gets a way around it, and to which
+// a frame that yields must not add. A link of 1 Mbit/s takes 65 ms for that much.
 const Overtaken = 8 << 10
 
 const (
@@ -38,8 +38,9 @@ type Tracker struct {
 }
 
 type frame struct {
-	end    int64 // Tracker.added with this frame
-	queued time.Time
+	end       int64 // Tracker.added with this frame
+	queued    time.Time
+	withdrawn bool
 }
 
 // Add counts a frame that has been queued.
@@ -57,7 +58,7 @@ func (t *Tracker) Offer(now time.Time, id uint64, size int, sample func() Sample
 	if id == 0 {
 		return false, slow
 	}
-	if first, known := t.frames[id]; known && first.end > t.sent(sample()) {
+	if first, known := t.frames[id]; known && !first.withdrawn && first.end > t.sent(sample()) {
 		mayHaveArrived := now.Sub(first.queued) < ackDelay
 		return !mayHaveArrived, slow
 	}
@@ -67,6 +68,24 @@ func (t *Tracker) Offer(now time.Time, id uint64, size int, sample func() Sample
 	t.frames[id] = frame{end: t.added + int64(size), queued: now}
 	return false, slow
 }
+
+// Has reports whether a frame with this id may still wait.
+func (t *Tracker) Has(id uint64) bool {
+	_, known := t.frames[id]
+	return known
+}
+
+// Withdraw marks the waiting frames with this id as unwanted, until another is offered. They keep their
+// places, so that the sizes still add up. The caller skips each when its turn comes.
+func (t *Tracker) Withdraw(id uint64) {
+	if f, known := t.frames[id]; known {
+		f.withdrawn = true
+		t.frames[id] = f
+	}
+}
+
+// IsWithdrawn reports whether the frames with this id are to be skipped.
+func (t *Tracker) IsWithdrawn(id uint64) bool { return t.frames[id].withdrawn }
 
 // Reset forgets all frames, because they may have been lost.
 func (t *Tracker) Reset() { *t = Tracker{} }

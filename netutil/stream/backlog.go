@@ -26,12 +26,20 @@ func (p *Pool) QueueOnce(to netip.AddrPort, key PeerKey, id uint64, frame []byte
 	}
 	waits, slow := o.backlog.Offer(time.Now(), id, len(frame), func() backlog.Sample { return p.sample(o, key) })
 	if !waits {
-		p.queueLocked(to, queuedFrame{key: key, frame: frame})
+		p.queueLocked(to, queuedFrame{key: key, frame: frame, once: id})
 	}
 	p.mu.Unlock()
 	if slow && p.slow != nil {
 		p.slow(to)
 	}
+}
+
+// tracks reports whether a frame of QueueOnce may still wait for a peer.
+func (p *Pool) tracks(to netip.AddrPort, id uint64) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	o := p.peers[to]
+	return o != nil && o.backlog.Has(id)
 }
 
 // backlog returns how many bytes for a peer wait in this process, or unacknowledged in the kernel.
@@ -45,7 +53,7 @@ func (p *Pool) backlog(to netip.AddrPort, key PeerKey) int {
 func (p *Pool) sample(o *outgoing, key PeerKey) (s backlog.Sample) {
 	if o != nil && o.open.Load() {
 		s = sampleSocket(o.socket.Load())
-	} else if b := p.guard.latestReverse(key, time.Now().Add(-idleLimit)); b != nil {
+	} else if b := p.guard.latestReverse(key, time.Now().Add(-idleLimit)); b != nil && p.main == nil {
 		s = sampleSocket(socketOf(b.tcp))
 		s.Waiting += int(b.waiting.Load())
 	}

@@ -16,9 +16,10 @@
 //
 // # Side streams
 //
-// A frame waits for all that were sent before it. So a Pool opens up to two more streams to a peer
-// when it needs them: one for large frames that need no order (Pool.SendBulk), and one on which
-// urgent frames pass the large ones that do (Pool.Overtake). The peer takes them for ordinary
+// A frame waits for all that were sent before it. So a Pool opens up to three more streams to a peer
+// when it needs them: one for large frames that need no order (Pool.SendBulk), one on which urgent
+// frames pass the large ones that do (Pool.Overtake), and one for frames that come in such numbers
+// that they would make a backlog (Pool.QueueYielding). The peer takes them for ordinary
 // streams. All bulk frames share one, because many connections would crowd the main one off the link.
 //
 // # Pacing

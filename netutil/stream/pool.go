@@ -58,7 +58,7 @@ type Pool struct {
 	queued  []*outgoing // have frames that wait for Flush
 	closing bool
 	// The side pools are nil until they are needed.
-	bulk, urgent *Pool
+	bulk, urgent, yielding *Pool
 }
 
 // queuedFrame is a frame for the peer with a key or, if that is zero, for any peer at the address.
@@ -66,6 +66,7 @@ type queuedFrame struct {
 	key   PeerKey
 	frame []byte
 	id    uint64 // see SendBulk
+	once  uint64 // the id of QueueOnce
 }
 
 // outgoing is the stream to one address. Below wake everything belongs to Pool.mu;
@@ -334,8 +335,16 @@ func (p *Pool) deliver(o *outgoing, s *outbound, batch []queuedFrame) (written b
 func (p *Pool) take(o *outgoing) (batch []queuedFrame, more bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	for len(o.queue) > 0 && o.backlog.IsWithdrawn(o.queue[0].once) {
+		o.bytes -= len(o.queue[0].frame)
+		o.queue = o.queue[1:]
+	}
+	limit := batchLimit
+	if p.main != nil {
+		limit = 0 // a side stream writes frame by frame, and the others can still be withdrawn
+	}
 	size, n := 0, 0
-	for n < len(o.queue) && (n == 0 || o.queue[n].key == o.queue[0].key && size+len(o.queue[n].frame) <= batchLimit) {
+	for n < len(o.queue) && (n == 0 || o.queue[n].key == o.queue[0].key && size+len(o.queue[n].frame) <= limit) {
 		size += len(o.queue[n].frame)
 		n++
 	}

@@ -22,6 +22,38 @@ func (p *Pool) SendBulk(to netip.AddrPort, key PeerKey, id uint64, frame []byte)
 	p.sendAside(&p.bulk, to, queuedFrame{key: key, frame: frame, id: id})
 }
 
+// QueueYielding is like QueueOnce for a frame that needs no order, and of which there may be so many that
+// they would hold up all others. If it would make a backlog, it waits on a side stream instead.
+// Its loss is then not reported.
+func (p *Pool) QueueYielding(to netip.AddrPort, key PeerKey, id uint64, frame []byte) {
+	side := p.sidePool(&p.yielding)
+	if side == nil {
+		return
+	}
+	waiting := p.backlog(to, key) + side.backlog(to, key)
+	fits := waiting+len(frame) <= maxBacklog
+	// A copy goes where the first waits, because only that queue can drop it.
+	if p.tracks(to, id) || fits && !side.tracks(to, id) {
+		p.QueueOnce(to, key, id, frame)
+		return
+	}
+	side.QueueOnce(to, key, id, frame)
+	side.Flush()
+}
+
+// Withdraw drops a frame of QueueYielding if it still waits for a side stream.
+func (p *Pool) Withdraw(to netip.AddrPort, id uint64) {
+	side := p.sidePool(&p.yielding)
+	if side == nil {
+		return
+	}
+	side.mu.Lock()
+	defer side.mu.Unlock()
+	if o := side.peers[to]; o != nil {
+		o.backlog.Withdraw(id)
+	}
+}
+
 // Overtake sends a copy of an urgent frame on a side stream, if the main stream to its peer has a
 // backlog. The caller sends the frame as usual, too, since the side stream may have to be opened.
 func (p *Pool) Overtake(to netip.AddrPort, key PeerKey, frame []byte) {
@@ -45,18 +77,24 @@ func (p *Pool) KeepOpen(to netip.AddrPort, key PeerKey, frame []byte) {
 	}
 }
 
-// sendAside sends a frame by one of p's side pools, which it creates at its first use.
-func (p *Pool) sendAside(pool **Pool, to netip.AddrPort, f queuedFrame) {
+// sidePool returns one of p's side pools, which it creates at its first use. It returns nil if p closes before that.
+func (p *Pool) sidePool(pool **Pool) *Pool {
 	p.mu.Lock()
+	defer p.mu.Unlock()
 	if *pool == nil && !p.closing {
 		side := NewPool(p.guard, func(netip.AddrPort, bool) {})
 		side.main = p
 		side.via = p.via
 		side.idle = p.idle
+		side.slow = p.slow
 		*pool = side
 	}
-	side := *pool
-	p.mu.Unlock()
+	return *pool
+}
+
+// sendAside sends a frame by one of p's side pools.
+func (p *Pool) sendAside(pool **Pool, to netip.AddrPort, f queuedFrame) {
+	side := p.sidePool(pool)
 	if side == nil {
 		return
 	}
@@ -71,7 +109,7 @@ func (p *Pool) sendAside(pool **Pool, to netip.AddrPort, f queuedFrame) {
 func (p *Pool) sidePools() (pools []*Pool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for _, side := range []*Pool{p.bulk, p.urgent} {
+	for _, side := range []*Pool{p.bulk, p.urgent, p.yielding} {
 		if side != nil {
 			pools = append(pools, side)
 		}
@@ -101,7 +139,7 @@ func (p *Pool) deliverAside(o *outgoing, s *outbound, batch []queuedFrame) (writ
 	}
 	if s.tcp == nil {
 		for _, f := range batch {
-			p.main.Queue(o.to, f.key, f.frame)
+			p.main.QueueOnce(o.to, f.key, f.once, f.frame)
 		}
 		p.main.Flush()
 		return false

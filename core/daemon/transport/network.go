@@ -235,9 +235,17 @@ func (n *Network) SendFrame(f node.SendFrame) {
 	if f.Urgent {
 		pool.Overtake(f.To, f.Key, f.Data)
 	}
+	if f.Withdraws != 0 {
+		pool.Withdraw(f.To, f.Withdraws)
+	}
 	switch {
 	case f.Bulk:
 		pool.SendBulk(f.To, f.Key, f.ID, f.Data)
+	case f.Yields:
+		pool.QueueYielding(f.To, f.Key, f.ID, f.Data)
+		if f.Via.IsValid() {
+			pool.Flush()
+		}
 	case f.Via.IsValid():
 		pool.QueueOnce(f.To, f.Key, f.ID, f.Data)
 		pool.Flush()

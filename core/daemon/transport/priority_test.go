@@ -13,9 +13,10 @@ func TestMarkedFramesTakeSideStreams(t *testing.T) {
 		frame   node.SendFrame
 		backlog int
 	}{
-		"bulk":                     {frame: node.SendFrame{Bulk: true}},
-		"urgent, behind a backlog": {frame: node.SendFrame{Urgent: true}, backlog: 1 << 20},
-		"the renewal of a lock":    {frame: node.SendFrame{Urgent: true, RenewsLock: true}},
+		"bulk":                       {frame: node.SendFrame{Bulk: true}},
+		"urgent, behind a backlog":   {frame: node.SendFrame{Urgent: true}, backlog: 1 << 20},
+		"yielding, behind a backlog": {frame: node.SendFrame{Yields: true}, backlog: 1 << 20},
+		"the renewal of a lock":      {frame: node.SendFrame{Urgent: true, RenewsLock: true}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			a, _ := listening(t, "127.0.0.1:0")
