@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/node"
 	"hb/core/node/status"
@@ -227,5 +228,70 @@ func TestALeaderBlamesNobodyForItsOwnTimeWithoutTCP(t *testing.T) {
 			h.faults.begin(blow{kind: blowNoTCP, host: h.leader}, 10*time.Second)
 			h.wait(unsteadyMemory)
 		}
+	})
+}
+
+// narrowLink gives a host the thinnest link of the hunt from now on.
+func (h *hunt) narrowLink(host int) {
+	const bytesPerSecond = 32_000
+	h.oracle.conditions = huntConditions{ThinLink: bytesPerSecond, Victim: host}
+	h.w.network.thin = &thinLink{host: h.w.hosts[host], bytesPerSecond: bytesPerSecond}
+}
+
+// keepTasks submits a short and a long task to one member, and fails the run unless both succeed at their first attempt.
+func (h *hunt) keepTasks(host int) {
+	w := h.w
+	var ids []core.TaskID
+	for _, length := range []string{"2s", "20s"} {
+		id := w.mintTask()
+		w.insist(h.leader, tasks.Submit{Task: id, Spec: &wire.Spec{Name: "kept", Argv: []string{Work, length}, On: w.hosts[host].name}})
+		ids = append(ids, id)
+	}
+	for _, id := range ids {
+		h.waitFor(func() bool { return w.Task(id).GetFinal() != 0 || len(w.Task(id).GetAttempts()) > 1 }, 3*time.Minute)
+		status := w.Task(id).GetStatus()
+		if attempts := len(w.Task(id).GetAttempts()); status != ledger.Succeeded || attempts != 1 {
+			w.fail("a healthy machine keeps its tasks", "the task is %s in attempt %d, want a success in the first", status, attempts)
+		}
+	}
+}
+
+// The leader's heartbeats gather in the socket of a frozen voter. When it thaws, its answers take many seconds
+// on the leader's link, and the reports of its runner wait behind them.
+func TestAVoterThatThawsBehindAThinLeaderKeepsItsTasks(t *testing.T) {
+	playScene(t, simtest.Counts{Short: 1, Full: 4, First: 1}, huntSetup{Members: 5, Voters: 5}, func(h *hunt) {
+		h.narrowLink(h.leader)
+		victim := h.follower(1)
+		h.faults.begin(blow{kind: blowFreeze, host: victim}, 70*time.Second)
+		h.waitFor(h.faults.haveHealed, 2*time.Minute)
+		h.keepTasks(victim)
+	})
+}
+
+// The reports of a member's runner wait behind its own large proposals. The leader's recall passes any queue,
+// and so must the answer.
+func TestAMemberWhoseReportsWaitInItsQueueKeepsItsTasks(t *testing.T) {
+	playScene(t, simtest.Counts{Short: 1, Full: 4, First: 1}, huntSetup{Members: 3, Voters: 3}, func(h *hunt) {
+		victim := h.follower(1)
+		h.narrowLink(victim)
+		for range 50 {
+			h.w.Ask(victim, node.AppendNote{Text: make([]byte, 14_000)})
+		}
+		h.keepTasks(victim)
+	})
+}
+
+// The voter is replaced while it is away. It gets no heartbeats any more, and knows no leader until it has
+// pulled the log over its thin link. The leader's grants reach it long before.
+func TestAReplacedVoterThatLagsKeepsItsTasks(t *testing.T) {
+	playScene(t, simtest.Counts{Short: 1, Full: 4, First: 1}, huntSetup{Members: 5, Voters: 3}, func(h *hunt) {
+		victim := voterHosts(h.w)[1]
+		h.faults.begin(blow{kind: blowKill, host: victim}, 30*time.Second)
+		h.narrowLink(victim)
+		for range 40 { // the entry that replaces it comes after these
+			h.w.insist(h.leader, node.AppendNote{Text: make([]byte, 60_000)})
+		}
+		h.waitFor(h.faults.haveHealed, time.Minute)
+		h.keepTasks(victim)
 	})
 }
