@@ -37,6 +37,7 @@ func (p *Pool) QueueYielding(to netip.AddrPort, key PeerKey, id uint64, frame []
 		p.QueueOnce(to, key, id, frame)
 		return
 	}
+	p.Flush() // so that the earlier frames mostly arrive first
 	side.QueueOnce(to, key, id, frame)
 	side.Flush()
 }

@@ -1,6 +1,7 @@
 package stream
 
 import (
+	"bytes"
 	"net/netip"
 	"testing"
 	"testing/synctest"
@@ -149,4 +150,47 @@ func TestAnIDIsForgottenWithinAMinute(t *testing.T) {
 			<-time.After(time.Second) // of virtual time
 		}
 	})
+}
+
+func TestNoFrameWaitsForThoseThatYield(t *testing.T) {
+	a := newAuthority(t)
+	at, got := serveClogged(t, a.guard(t, 2))
+	p, _ := guardedPool(t, a.guard(t, 1))
+	p.QueueYielding(at, PeerKey{}, 1, []byte("small"))
+	p.Flush()
+	small := nettest.Await(t, got, "the small frame")
+	p.QueueYielding(at, PeerKey{}, 2, make([]byte, 256<<10))
+	wantFrame(t, got, "large")
+	p.Send(at, []byte("entry"))
+	entry := nettest.Await(t, got, "the entry")
+	if string(entry.Frame) != "entry" || entry.From != small.From {
+		t.Errorf("got %q from %v, want the entry on the stream of the small frame, from %v", entry.Frame, entry.From, small.From)
+	}
+}
+
+func TestAWithdrawnFrameIsNotSent(t *testing.T) {
+	a := newAuthority(t)
+	got := make(chan byte)
+	peer := serveGuarded(t, Incoming{Guard: a.guard(t, 2), Deliver: func(a Arrival) bool {
+		select {
+		case got <- a.Frame[0]:
+			return true
+		case <-t.Context().Done():
+			return false
+		}
+	}})
+	p, _ := guardedPool(t, a.guard(t, 1))
+	const frames = 24 // more than the sockets hold
+	for id := byte(1); id <= frames; id++ {
+		p.QueueYielding(peer.at, PeerKey{}, uint64(id), bytes.Repeat([]byte{id}, 1<<20))
+	}
+	p.Withdraw(peer.at, frames-1)
+	for want := byte(1); want <= frames; want++ {
+		if want == frames-1 {
+			continue
+		}
+		if id := nettest.Await(t, got, "a frame"); id != want {
+			t.Fatalf("got frame %d, want %d", id, want)
+		}
+	}
 }

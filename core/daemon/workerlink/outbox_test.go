@@ -44,3 +44,18 @@ func TestAnOutboxPutsUrgentFramesFirstAndDropsCopies(t *testing.T) {
 		}
 	})
 }
+
+func TestAnOutboxSkipsAWithdrawnFrame(t *testing.T) {
+	var o outbox
+	for _, f := range []node.SendToWorker{
+		{Data: []byte("first"), ID: 1},
+		{Data: []byte("second"), ID: 2},
+		{Data: []byte("kill"), Urgent: true, Withdraws: 1},
+	} {
+		o.add(f, func() backlog.Sample { return backlog.Sample{} })
+	}
+	want := stream.AppendFrame(stream.AppendFrame(nil, []byte("kill")), []byte("second"))
+	if got := o.take(); !bytes.Equal(got, want) || o.bytes != 0 {
+		t.Errorf("sent %q and %d bytes still wait, want %q and none", got, o.bytes, want)
+	}
+}
