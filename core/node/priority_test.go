@@ -9,6 +9,39 @@ import (
 	"hb/core/wire"
 )
 
+// fixedAttempts is an attemptState with one attempt that is being killed.
+type fixedAttempts struct {
+	killed   uint64
+	recalled bool
+}
+
+func (a fixedAttempts) MustFollowKill(fence uint64) bool { return fence == a.killed }
+func (a fixedAttempts) AnswersRecall() bool              { return a.recalled }
+
+func TestReportsAreUrgentOnlyAfterARecall(t *testing.T) {
+	for _, e := range []*wire.Envelope{{Body: &wire.Envelope_Running{}}, {Body: &wire.Envelope_Done{}}, {Body: &wire.Envelope_Refused{}}} {
+		for _, recalled := range []bool{false, true} {
+			var f SendFrame
+			classify(&f, e, fixedAttempts{recalled: recalled})
+			if f.Urgent != recalled {
+				t.Errorf("%T: urgent is %v, want %v", e.Body, f.Urgent, recalled)
+			}
+		}
+	}
+}
+
+func TestAGrantYieldsUnlessItIsForExecAndItsKillWithdrawsIt(t *testing.T) {
+	var kill SendFrame
+	classify(&kill, &wire.Envelope{Body: &wire.Envelope_Kill{Kill: &wire.Kill{Fence: 7}}}, fixedAttempts{})
+	for _, exec := range []bool{false, true} {
+		var f SendFrame
+		classify(&f, &wire.Envelope{Body: &wire.Envelope_Grant{Grant: &wire.Grant{Fence: 7, Spec: &wire.Spec{Exec: exec}}}}, fixedAttempts{})
+		if f.Yields == exec || f.ID != kill.Withdraws {
+			t.Errorf("exec=%v: yields is %v and the ID %d, want %v and %d", exec, f.Yields, f.ID, !exec, kill.Withdraws)
+		}
+	}
+}
+
 func TestOutputIsBulkAndVotesAndLeasesAreUrgent(t *testing.T) {
 	raft := func(kind raftpb.MessageType) *wire.Envelope {
 		data, err := proto.Marshal(&raftpb.Message{Type: kind.Enum(), Term: new(uint64(5)), To: new(uint64(6))})
@@ -42,7 +75,7 @@ func TestOutputIsBulkAndVotesAndLeasesAreUrgent(t *testing.T) {
 		{"an order to end a task", &wire.Envelope{Body: &wire.Envelope_Kill{}}, false, true},
 	} {
 		var f SendFrame
-		classify(&f, c.envelope, func(fence uint64) bool { return fence == 2 })
+		classify(&f, c.envelope, fixedAttempts{killed: 2})
 		if f.Bulk != c.bulk || f.Urgent != c.urgent {
 			t.Errorf("%s: bulk %v and urgent %v, want %v and %v", c.name, f.Bulk, f.Urgent, c.bulk, c.urgent)
 		}

@@ -76,7 +76,7 @@ type workersHost struct{ n *Node }
 
 func (h workersHost) Send(to workers.Peer, e *wire.Envelope) {
 	var f SendFrame
-	classify(&f, e, h.n.work.MustFollowKill)
+	classify(&f, e, h.n.work)
 	h.n.put(SendToWorker{Node: to.ID, Key: to.Key, On: to.Conn, Data: wire.EncodeEnvelope(e), ID: f.ID, Urgent: f.Urgent, Withdraws: f.Withdraws})
 }
 func (h workersHost) Disconnect(id core.NodeID, key workers.Key)       { h.n.put(DisconnectWorker{id, key}) }

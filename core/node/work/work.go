@@ -64,6 +64,7 @@ type Part struct {
 	dispatcherStepper part.Stepper[dispatch.Event, dispatch.Effect]
 	finishing         map[core.Fence]bool // attempts with an open proposal of their result
 
+	orders  orders
 	offer   offerState
 	load    loadState
 	history loadHistory

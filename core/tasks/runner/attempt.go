@@ -147,7 +147,7 @@ func (m *Machine) granted(now core.Instant, g *wire.Grant, uptime time.Duration)
 	m.changed()
 }
 
-// repeated answers a grant that is here already.
+// repeated tells the leader again what has become of an attempt that is here already.
 func (m *Machine) repeated(now core.Instant, a *attempt) {
 	if a.phase == reporting {
 		m.report(now, a)

@@ -83,7 +83,7 @@
 // kill. Of what was handed on only that process knows whether it has started: it is
 // asked (Recall), and says so if it has not (Unbegun). The same it says of what it
 // finds waiting when a run of this node adopts. On request any attempt is given back that
-// has not begun, also one that must not run twice.
+// has not begun, also one that must not run twice. If it has begun, the answer is its Report, or Held.
 //
 // While every slot is taken and others are ready, nobody is idle for want of news:
 // then ends are gathered for endsFor, to be written and reported together.

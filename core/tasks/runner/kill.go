@@ -19,6 +19,8 @@ func (m *Machine) killed(now core.Instant, k *wire.Kill) {
 			m.kill(now, a, byKill)
 		} else if a.phase <= starting && a.cause == byItself {
 			m.giveBack(a, a.whyAskedBack())
+		} else {
+			m.repeated(now, a) // the leader has not heard that it has begun
 		}
 		return
 	}
