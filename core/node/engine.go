@@ -23,6 +23,28 @@ import (
 // beatsWithoutPath is how long heartbeats go on as datagrams to a voter that no stream reaches.
 const beatsWithoutPath = 2 * time.Second
 
+const (
+	// For thawTime after it has stood still, a voter answers only one streamed heartbeat in thawPause.
+	thawTime  = time.Second
+	thawPause = 100 * time.Millisecond
+)
+
+// A thaw limits a voter's answers to the heartbeats that have gathered in its socket while it stood still.
+// There may be thousands, and their answers would fill a thin link for longer than a task has to start.
+type thaw struct {
+	until      core.Instant
+	nextAnswer core.Instant
+}
+
+// takeTurn reports whether a streamed heartbeat may be answered now, and if so records the answer.
+func (t *thaw) takeTurn(now core.Instant) bool {
+	if now < t.until && now < t.nextAnswer {
+		return false
+	}
+	t.nextAnswer = now.Add(thawPause)
+	return true
+}
+
 // sendRaft sends an engine's message to the node that owns the raft ID.
 func (n *Node) sendRaft(f replog.Send) {
 	id, known := n.nodeOf(f.To)
@@ -36,6 +58,9 @@ func (n *Node) sendRaft(f replog.Send) {
 	// A heartbeat takes both ways while datagrams go unanswered, and is answered the way it came.
 	overdue := ok && kind == wire.KindEngineBeat && n.paths.ExpectDatagram(id)
 	streamed := kind == wire.KindEngineAnswer && n.questions.now.IsValid()
+	if streamed && !n.voters.thaw.takeTurn(n.now) {
+		return
+	}
 	// Datagrams alone must not keep a leader in office that can send no entries.
 	streamed = streamed || kind == wire.KindEngineBeat && n.view.PathDown(id) >= beatsWithoutPath
 	if ok && !streamed && n.sendBeat(id, wire.Packet{Kind: kind, Engine: beat}) && !overdue {

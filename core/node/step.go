@@ -54,6 +54,7 @@ func (n *Node) Step(now core.Instant, ev Event) []Effect {
 	// No leader calls a member down sooner than that.
 	if late && now.Sub(due) > max(2*n.self.Period, time.Second) {
 		n.work.Resumed()
+		n.voters.thaw.until = now.Add(thawTime)
 	}
 	n.outer(ev)
 	n.settle()
