@@ -238,9 +238,16 @@ func (h *hunt) narrowLink(host int) {
 	h.w.network.thin = &thinLink{host: h.w.hosts[host], bytesPerSecond: bytesPerSecond}
 }
 
-// keepTasks submits a short and a long task to one member, and fails the run unless both succeed at their first attempt.
+// keepTasks submits a short and a long task to one member, and waits for their ends. The run fails if the leader
+// takes any task without its runner's word, even where the oracle would blame the thin link.
 func (h *hunt) keepTasks(host int) {
 	w := h.w
+	w.referee.onOutcome = func(o *ledger.Outcome) {
+		if r := o.Command.GetRequeue(); r.GetAbandoned() && o.Verdict == nil {
+			w.fail("a healthy machine keeps its tasks", "%s", r.Reason)
+		}
+		h.applied(o)
+	}
 	var ids []core.TaskID
 	for _, length := range []string{"2s", "20s"} {
 		id := w.mintTask()
@@ -248,11 +255,7 @@ func (h *hunt) keepTasks(host int) {
 		ids = append(ids, id)
 	}
 	for _, id := range ids {
-		h.waitFor(func() bool { return w.Task(id).GetFinal() != 0 || len(w.Task(id).GetAttempts()) > 1 }, 3*time.Minute)
-		status := w.Task(id).GetStatus()
-		if attempts := len(w.Task(id).GetAttempts()); status != ledger.Succeeded || attempts != 1 {
-			w.fail("a healthy machine keeps its tasks", "the task is %s in attempt %d, want a success in the first", status, attempts)
-		}
+		h.waitFor(func() bool { return w.Task(id).GetFinal() != 0 }, time.Minute)
 	}
 }
 

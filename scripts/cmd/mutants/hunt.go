@@ -185,6 +185,26 @@ var huntBugs = []bug{
 		"len(given.Fences) > 0 && ",
 		"false && ",
 	}}}, "TestLeasedTasksRunOnceBehindTheLeadersBacklog"},
+	{mutant{"scene: the log waits behind the grants", []change{{
+		"core/node/priority.go",
+		"f.Yields = !body.Grant.GetSpec().GetExec()",
+		"f.Yields = false",
+	}}}, "TestACancellationPassesAQueueOfGrants"},
+	{mutant{"scene: the grants of cancelled tasks are sent", []change{{
+		"core/node/priority.go",
+		"f.Withdraws = grantID(body.Kill.GetFence())",
+		"f.Withdraws = 0",
+	}}}, "TestACancellationPassesAQueueOfGrants"},
+	{mutant{"scene: the answer to a recall waits in the queue", []change{{
+		"core/node/priority.go",
+		"f.Urgent = attempts.AnswersRecall()",
+		"f.Urgent = false",
+	}}}, "TestAMemberWhoseReportsWaitInItsQueueKeepsItsTasks"},
+	{mutant{"scene: a member without a leader reports to nobody", []change{{
+		"core/node/work/runner.go",
+		"p.view.Leader().ID, p.orders.sender)",
+		"p.view.Leader().ID, 0)",
+	}}}, "TestAReplacedVoterThatLagsKeepsItsTasks"},
 	{mutant{"scene: a read waits for a voter that lags", []change{{
 		"core/node/frames.go",
 		"Commit: body.ReadIndexed.Index,",
