@@ -2,6 +2,7 @@ package stream
 
 import (
 	"bytes"
+	"fmt"
 	"net/netip"
 	"testing"
 	"testing/synctest"
@@ -174,6 +175,7 @@ func TestAWithdrawnFrameIsNotSent(t *testing.T) {
 	peer := serveGuarded(t, Incoming{Guard: a.guard(t, 2), Deliver: func(a Arrival) bool {
 		select {
 		case got <- a.Frame[0]:
+			a.Done()
 			return true
 		case <-t.Context().Done():
 			return false
@@ -189,7 +191,7 @@ func TestAWithdrawnFrameIsNotSent(t *testing.T) {
 		if want == frames-1 {
 			continue
 		}
-		if id := nettest.Await(t, got, "a frame"); id != want {
+		if id := nettest.Await(t, got, fmt.Sprint("frame ", want)); id != want {
 			t.Fatalf("got frame %d, want %d", id, want)
 		}
 	}
