@@ -100,6 +100,18 @@ func (q grantQueue) cancel(t *testing.T, host int, id core.TaskID) {
 	until(t, q.w, cancelLimit, func() bool { return q.w.Task(id).GetStatus() == ledger.Cancelled })
 }
 
+// wantEmpty fails unless the queue is free for a new task.
+func (q grantQueue) wantEmpty(t *testing.T) {
+	t.Helper()
+	next := q.w.mintTask()
+	spec := &wire.Spec{Name: "next", Argv: []string{Work, "20ms"}, Pool: q.w.Task(q.array).Spec.Pool}
+	if spec.Pool == "" {
+		spec.On = q.w.hosts[q.follower(true)].name
+	}
+	q.w.insist(q.leader, tasks.Submit{Task: next, Spec: spec})
+	ends(t, q.w, 5*time.Second, ledger.Succeeded, next)
+}
+
 func TestACancellationPassesAQueueOfGrants(t *testing.T) {
 	for _, c := range []struct {
 		name  string
@@ -133,15 +145,7 @@ func TestACancellationPassesAQueueOfGrants(t *testing.T) {
 					}
 				}
 				q.cancel(t, host, q.array)
-
-				// The grants of the cancelled tasks must not keep the link busy.
-				next := w.mintTask()
-				spec := &wire.Spec{Name: "next", Argv: []string{Work, "20ms"}, Pool: c.pool}
-				if c.pool == "" {
-					spec.On = w.hosts[q.follower(true)].name
-				}
-				w.insist(q.leader, tasks.Submit{Task: next, Spec: spec})
-				ends(t, w, 5*time.Second, ledger.Succeeded, next)
+				q.wantEmpty(t)
 				pass(t, w, 30*time.Second)
 			})
 		})
@@ -161,9 +165,12 @@ func TestTheCancellationOfOneElementLeavesTheOthersInTheQueue(t *testing.T) {
 						t.Errorf("another element is taken back: %s", r.Reason)
 					}
 				}
-				until(t, w, 3*time.Minute, func() bool { return w.Task(q.array).GetFinal() != 0 })
-				if got, want := len(w.referee.runs.runs), int(w.Task(q.array).Spec.Array)-1; got != want {
-					t.Errorf("%d elements have started, want %d", got, want)
+				others := int(w.Task(q.array).Spec.Array) - 1
+				until(t, w, time.Minute, func() bool { return len(w.referee.runs.runs) == others })
+				q.wantEmpty(t) // of the grants' repeats, too
+				until(t, w, 2*time.Minute, func() bool { return w.Task(q.array).GetFinal() != 0 })
+				if got, want := len(w.referee.runs.runs), others+1; got != want {
+					t.Errorf("%d tasks have started, want %d", got, want)
 				}
 			})
 		})

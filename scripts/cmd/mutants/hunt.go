@@ -174,12 +174,12 @@ var huntBugs = []bug{
 		"core/tasks/dispatch/grants/delivery.go",
 		"\t\t\tg.excused = now\n",
 		"\t\t\tcontinue\n",
-	}}}, "TestAThinLeaderWorksOffItsBacklog"},
+	}}}, "TestTheCancellationOfOneElementLeavesTheOthersInTheQueue"},
 	{mutant{"scene: copies join the backlog", []change{{
 		"netutil/backlog/backlog.go",
 		"return !mayHaveArrived, slow",
 		"return mayHaveArrived && false, slow",
-	}}}, "TestAThinLeaderThatFreezesWorksOffItsBacklog"},
+	}}}, "TestTheCancellationOfOneElementLeavesTheOthersInTheQueue"},
 	{mutant{"scene: a task's lease waits behind the grants", []change{{
 		"core/node/priority.go",
 		"len(given.Fences) > 0 && ",
