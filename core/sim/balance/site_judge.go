@@ -222,7 +222,7 @@ func (j *judge) conclude(s *Site) {
 }
 
 // marginOver returns how much longer than a plain queue a list may take, apart from its longest line. The plain queue
-// knows the room on each disk, which hb learns by trying. Nobody knows the links, so the largest line may get the slowest.
+// knows the room on each disk, which hb learns a moment later. Nobody knows the links, so the largest line may get the slowest.
 func (j *judge) marginOver(s *Site, plain time.Duration) time.Duration {
 	hasSmallDisk := slices.ContainsFunc(j.machines, (*machineState).hasSmallDisk)
 	var slowest time.Duration

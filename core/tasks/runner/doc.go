@@ -94,6 +94,7 @@
 // that is here. If it cannot be had now, the attempt is given back; if no member has it any
 // more, the attempt ends, and says so: none ever runs without its files. A lack of room on the disk ends it
 // only after a while, and only if the leader knows of no other machine that may have room (stalls.go).
+// The runner passes the driver's measurements of that room on to the leader (disk.go).
 //
 // # What attempts have of this machine
 //
