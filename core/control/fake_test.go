@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/client"
 	"hb/core/consensus/fsm"
 	"hb/core/node"
 	"hb/core/node/cluster"
@@ -74,7 +75,7 @@ func serve(t *testing.T, h http.Handler) string {
 
 // connect puts a handler behind connections in memory, and returns a client for it. Within
 // synctest.Test, all timeouts and pauses then pass in virtual time.
-func connect(t *testing.T, h http.Handler) *Client {
+func connect(t *testing.T, h http.Handler) *client.Client {
 	l := nettest.ListenInMemory()
 	var open sync.WaitGroup
 	s := &http.Server{Handler: h, ConnState: func(_ net.Conn, state http.ConnState) {
@@ -86,7 +87,7 @@ func connect(t *testing.T, h http.Handler) *Client {
 		}
 	}}
 	go s.Serve(l)
-	c := NewClient()
+	c := client.New()
 	c.Dial = l.Dial
 	t.Cleanup(func() {
 		s.Close()

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/client"
 	"hb/core/node"
 	"hb/core/node/status"
 	"hb/core/node/tasks"
@@ -77,7 +78,7 @@ func TestOneClientTooManyIsToldToTryAgain(t *testing.T) {
 				first = conn
 			}
 		}
-		c := NewClient()
+		c := client.New()
 		c.Dial = l.Dial
 		defer c.Close()
 		if _, err := c.Members(t.Context()); err != nil {
