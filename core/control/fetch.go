@@ -53,7 +53,7 @@ type FileQuery struct {
 
 // ParseFileQuery reads the query of GET /v1/tasks/{id}/files, which members also send each other.
 func ParseFileQuery(v url.Values) FileQuery {
-	digest, _ := strconv.ParseUint(v.Get("digest"), 16, 64) // older members send none
+	digest, _ := strconv.ParseUint(v.Get("digest"), 16, 64) // 0 if the task has none
 	return FileQuery{
 		Path:    v.Get("path"),
 		Filter:  bundle.Filter{Pattern: v.Get("match"), Exclude: v["exclude"]},
