@@ -1,7 +1,7 @@
 package core
 
-// A Cause is a stable, machine-readable code that accompanies a message. Nodes before hb 0.3
-// send none. Callers should treat an unknown Cause as CauseOther.
+// A Cause is a stable, machine-readable code that accompanies a message.
+// Callers should treat an unknown Cause as CauseOther.
 type Cause string
 
 // CauseOther is the Cause of a message that has no more specific one.

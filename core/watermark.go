@@ -13,11 +13,8 @@ type Watermark struct {
 // applying the log up to an index. The indexes of another cluster do not compare, so there
 // the watcher starts over.
 func (w *Watermark) View(cluster string, applied uint64) bool {
-	if w.keys == nil || cluster != "" && w.cluster != "" && cluster != w.cluster {
+	if w.keys == nil || cluster != w.cluster {
 		*w = Watermark{keys: map[string]uint64{}}
-	}
-	if cluster == "" {
-		return true // an older node says neither
 	}
 	if applied < w.applied {
 		return false

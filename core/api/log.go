@@ -33,8 +33,7 @@ type Command struct {
 	Element string `json:"element,omitempty"`
 }
 
-// Bytes returns a note as it was appended, or nil if the command is no note. A node older than
-// hb 0.4 has replaced the bytes that are not UTF-8 by U+FFFD.
+// Bytes returns a note as it was appended, or nil if the command is no note.
 func (c *Command) Bytes() []byte { return (&Value{Value: c.Text, Base64: c.Base64}).Bytes() }
 
 // Appended is what POST /v1/log answers.

@@ -68,6 +68,8 @@ type Member struct {
 	LostResults *ResultSet `json:"lost_results,omitempty"`
 	// Rebooting reports that a rolling run reboots the machine, and still expects it back.
 	Rebooting bool `json:"rebooting,omitempty"`
+	// TooOld reports that the hb with which it was last seen is too old to work with this node.
+	TooOld bool `json:"too_old,omitempty"`
 }
 
 // ScaledIn reports whether m is a worker with --forget-after whose node was shut down in order. That is

@@ -9,8 +9,7 @@ import (
 	"hb/core"
 )
 
-// ConditionForms lists the conditions of GET /v1/wait that every node knows. Since hb 0.5 there
-// is also healthy, and since 0.6 workers=N.
+// ConditionForms lists the conditions of GET /v1/wait, except healthy and workers=N.
 const ConditionForms = "ready, leader, quorum, members=N, voters=N, applied=INDEX or gone=NODE"
 
 // Condition is a state of the cluster that a client can wait for.

@@ -147,7 +147,7 @@ type MeshMember struct {
 	Name     string `json:"name"`
 	Self     bool   `json:"self"`
 	Answered bool   `json:"answered"`
-	// Unmeasured says why directions to and from it cannot be measured; null: they can.
+	// Unmeasured is always null.
 	Unmeasured *string `json:"unmeasured"`
 }
 

@@ -16,11 +16,10 @@ type NewSchedule struct {
 	Spec    Spec    `json:"spec"`
 	// OverdueAfter is after how many seconds without a success the schedule is overdue; 0: never.
 	OverdueAfter float64 `json:"overdue_after,omitempty"`
-	// Jitter delays each run, and each machine of an All, by a random part of so many seconds. It
-	// needs hb 0.7.
+	// Jitter delays each run, and each machine of an All, by a random part of so many seconds.
 	Jitter float64 `json:"jitter,omitempty"`
 	// Edits makes this an edit of the schedule whose Set is this time. The schedule keeps its owner, and
-	// the request fails if it has been replaced or removed since. It needs hb 0.9.
+	// the request fails if it has been replaced or removed since.
 	Edits *time.Time `json:"edits,omitempty"`
 	// Origin is the machine whose crontab the schedule was imported from; empty: unchanged. It is stored
 	// when the schedule is added or replaced, and needs hb 0.13 on all members.
@@ -82,8 +81,7 @@ type Schedule struct {
 	OverdueAfter *float64 `json:"overdue_after"`
 	// Overdue is true if that time has passed, by this node's clock or as the log says.
 	Overdue bool `json:"overdue"`
-	// SkippedSince is how often it was skipped since it submitted its last task. Clusters
-	// with members older than hb 0.3 do not count this.
+	// SkippedSince is how often it was skipped since it submitted its last task.
 	SkippedSince uint64 `json:"skipped_since"`
 	// BusyOn names the machines that its last run has skipped, while BusyRun, the oldest run that was
 	// still open then, has not ended.
@@ -99,13 +97,12 @@ type Schedule struct {
 	// LastSkipped is when it last skipped or missed a run, and SkipReason why.
 	LastSkipped *time.Time `json:"last_skipped,omitempty"`
 	SkipReason  string     `json:"skip_reason,omitempty"`
-	// OutlastsOutage reports whether a run stays open for up to an hour while its machine is silent. Nodes
-	// before hb 0.11 omit it.
+	// OutlastsOutage reports whether a run stays open for up to an hour while its machine is silent.
 	OutlastsOutage *bool `json:"outlasts_outage,omitempty"`
 	// FailedRun is its newest run with All that has not ended, but has failed on the machines FailedOn.
 	FailedRun string   `json:"failed_run,omitempty"`
 	FailedOn  []string `json:"failed_on,omitempty"`
-	// Problems is what is wrong with it, by kind and then the newest first. Nodes before hb 0.12 omit it.
+	// Problems is what is wrong with it, by kind and then the newest first.
 	Problems []ScheduleProblem `json:"problems,omitempty"`
 	// Origin is as in NewSchedule.
 	Origin string `json:"origin,omitempty"`
@@ -178,6 +175,6 @@ type ScheduleBatch struct {
 type ScheduleBatchResult struct {
 	Schema string `json:"schema"`
 	// Atomic is false if a dry run finds the changes valid, but the cluster can make them only
-	// one by one: a member is older than hb 0.4, or they are too large for one entry of the log.
+	// one by one: they are too large for one entry of the log.
 	Atomic bool `json:"atomic"`
 }

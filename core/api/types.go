@@ -190,10 +190,10 @@ type Spec struct {
 	Input *Blob `json:"input"`
 	// Place is where Files are copied to; such a task has no command.
 	Place *Target `json:"place"`
-	// Fetch is stored with the task once all members run hb 0.3, and ignored before.
+	// Fetch is stored with the task.
 	Fetch *FetchPlan `json:"fetch,omitempty"`
 	// Here runs the command with Umask, and sets OMP_NUM_THREADS to the processors of Need unless
-	// Env has it. hb run --here also fills in Cwd and Env. Like Grace and Urgent, it needs hb 0.6.
+	// Env has it. hb run --here also fills in Cwd and Env.
 	Here  bool   `json:"here,omitempty"`
 	Umask uint32 `json:"umask,omitempty"`
 	// Grace is the time between SIGTERM and SIGKILL, as far as the member allows; 0: the default.
@@ -201,22 +201,22 @@ type Spec struct {
 	// Urgent lets the task start although all slots are taken. It is for administrators.
 	Urgent bool `json:"urgent,omitempty"`
 	// Signal, like USR1, goes to the command alone when its grace begins, in place of SIGTERM to
-	// all its processes. Like Environment, it needs hb 0.7, and is not for defined tasks.
+	// all its processes. Like Environment, it is not for defined tasks.
 	Signal string `json:"signal,omitempty"`
 	// Environment has variables that other users cannot see, each as K=V and a zero byte, after
 	// the line "hb.environment/1". Upload it last: members delete it once it has been unused for
 	// two minutes. Env takes precedence. Such a task runs on workers only with Pool.
 	Environment *Blob `json:"environment,omitempty"`
 	// Replicate copies the output, and the files that Fetch names, to other members before the task
-	// ends. Workers always do that. It needs hb 0.7.
+	// ends. Workers always do that.
 	Replicate bool `json:"replicate,omitempty"`
 	// User is whom the command runs as. It is for administrators, and closes the task to all other
-	// users. Like RetryDelay, it needs hb 0.7.
+	// users.
 	User string `json:"user,omitempty"`
 	// RetryDelay is the time between a failure and the next attempt; 0: a few seconds.
 	RetryDelay float64 `json:"retry_delay_seconds,omitempty"`
 	// Exec runs the command by the rules of hb exec: at once or never, as the caller's user unless User is
-	// set, and through outages. It needs All and hb 0.8, is for administrators, and not for schedules.
+	// set, and through outages. It needs All, is for administrators, and not for schedules.
 	Exec bool `json:"exec,omitempty"`
 	// KeepOrder starts the lines of Items in their order, instead of those with large files first.
 	KeepOrder bool `json:"keep_order,omitempty"`
@@ -387,7 +387,7 @@ type Task struct {
 	// ReasonCause classifies Reason: cancelled, not-started, skipped or other.
 	ReasonCause core.Cause `json:"reason_cause,omitempty"`
 	// WaitingCause classifies Waiting: held, no-member, not-its-turn, backoff, no-slot, no-memory, key, at-most
-	// or other. It is missing if the leader is older than hb 0.3.
+	// or other.
 	WaitingCause core.Cause `json:"waiting_cause,omitempty"`
 	// Transfer names the transfer of files for which the task or one of its elements waits.
 	Transfer string `json:"transfer,omitempty"`

@@ -15,7 +15,7 @@ type WorkerRights struct {
 	Secrets []string `json:"secrets"`  // the keys of the secrets that their tasks may get
 	Values  []string `json:"values"`   // prefixes of the keys that they may read
 	// DownAfter is for how many seconds they may be silent before their tasks run elsewhere; 0: the
-	// default. It needs hb 0.7.
+	// default.
 	DownAfter float64 `json:"down_after_seconds,omitempty"`
 }
 

@@ -14,7 +14,6 @@ type copyProgressKey struct{}
 
 // WithCopyProgress returns a context for requests that submit tasks or schedules. While the node copies their
 // files to other members and makes progress, report is called about twice a second with counts of bytes.
-// Nodes before hb 0.11 report nothing.
 func WithCopyProgress(ctx context.Context, report func(copied, total int64)) context.Context {
 	return httptrace.WithClientTrace(context.WithValue(ctx, copyProgressKey{}, true), &httptrace.ClientTrace{
 		Got1xxResponse: func(_ int, header textproto.MIMEHeader) error {

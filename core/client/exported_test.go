@@ -137,13 +137,19 @@ func TestWhatReleasesExportedIsStillThere(t *testing.T) {
 	if err != nil || len(files) == 0 {
 		t.Fatalf("no release has its API here: %v", err)
 	}
+	list, err := os.ReadFile(released + "/removed")
+	if err != nil {
+		t.Fatal(err)
+	}
+	removed := strings.Split(string(list), "\n")
 	for _, file := range files {
 		text, err := os.ReadFile(file)
 		if err != nil {
 			t.Fatal(err)
 		}
 		for line := range strings.Lines(string(text)) {
-			if _, kept := slices.BinarySearch(now, strings.TrimSpace(line)); !kept {
+			name, _, _ := strings.Cut(line, " ")
+			if _, kept := slices.BinarySearch(now, strings.TrimSpace(line)); !kept && !slices.Contains(removed, name) {
 				t.Errorf("%s has %s", file, line)
 			}
 		}

@@ -29,7 +29,7 @@ func (s *taskStream) asStarted(ctx context.Context, task *api.Task) iter.Seq[int
 			started, err := s.awaitElements(ctx, task, asked)
 			var left []int
 			for _, i := range asked {
-				// After an error, such as that of an older node, the readers wait, or report it.
+				// After an error, the readers wait, or report it.
 				if err == nil && !slices.Contains(started.Elements, task.Elements[i].N) {
 					left = append(left, i)
 				} else if !yield(i) {

@@ -28,7 +28,7 @@ type Job struct {
 	// Stdin is the task's standard input, of up to 64 GiB. It is read to its end.
 	Stdin io.Reader
 	// Environment, unless nil, has variables as K=V that travel as a file, which other users
-	// cannot see. Spec.Env takes precedence. It needs hb 0.7.
+	// cannot see. Spec.Env takes precedence.
 	Environment []string
 	// Send lists the files that are copied into the task's directory.
 	Send []File
@@ -74,7 +74,7 @@ type Progress interface {
 	End()
 }
 
-// A schedule, and a task in a cluster of hb 0.3, has at most 16 KiB.
+// A schedule has at most 16 KiB.
 // Scripts and input above these limits travel as files.
 const (
 	maxInlineScript = 15 << 10

@@ -24,7 +24,7 @@ func (c *Client) Lock(ctx context.Context, want api.NewLock, each func(*api.Lock
 	if want.Name == "" {
 		path = "/v1/leader/run"
 	}
-	query := url.Values{} // older nodes ignore a parameter, but refuse a field
+	query := url.Values{}
 	if want.Confirm {
 		query.Set("confirm", "true")
 	}

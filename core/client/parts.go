@@ -94,7 +94,7 @@ func sentAt(task *api.Task) time.Time {
 func partsOf(task *api.Task, o DownloadOptions) ([]Part, error) {
 	whole := Part{ID: task.ID, Status: task.Status, Started: *cmp.Or(task.Submitted, &time.Time{}), HasInputs: task.Files != nil && task.Files.ID != ""}
 	marked := slices.ContainsFunc(o.Plan.Rules, func(r fetch.Rule) bool { return items.Marked(r.Path) || items.Marked(r.To) })
-	whole.Element.Worker = task.Pool != "" // older nodes say no more
+	whole.Element.Worker = task.Pool != ""
 	elements := task.Elements
 	if _, number, isElement := strings.Cut(task.ID, "."); len(elements) == 0 {
 		var node *string
@@ -148,7 +148,7 @@ func checkNumbers(task *api.Task, first api.Element, marked bool, o DownloadOpti
 	case task.ItemLost != nil && marked:
 		return core.Faultf(core.CodeUnheard, "the lines of task %s are unknown: %s", parent, *task.ItemLost).WithHint("%s", alone)
 	case slices.ContainsFunc(o.Plan.Rules, func(r fetch.Rule) bool { return strings.Contains(r.String(), "{#}") }):
-		return core.Faultf(core.CodeUsage, "the node runs an older hb, which does not tell the numbers of the lines").WithHint("%s", alone)
+		return core.Faultf(core.CodeUsage, "the numbers of the lines of task %s are unknown", parent).WithHint("%s", alone)
 	case !marked && o.Notify != nil:
 		o.Notify("the numbers of the lines are not known: each directory has that of its element, which differs if this task is a retry")
 	}

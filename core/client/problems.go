@@ -8,7 +8,7 @@ import (
 )
 
 // Problems returns what the node knows to be wrong; see hb-problems(7). With confirm, a leader
-// counts only if a quorum confirms it. For a node before hb 0.5, the error satisfies [IsOlder].
+// counts only if a quorum confirms it.
 func (c *Client) Problems(ctx context.Context, confirm bool) (*api.Problems, error) {
 	return get[api.Problems](ctx, c, "/v1/problems?confirm="+strconv.FormatBool(confirm))
 }

@@ -26,7 +26,7 @@ var ErrResultLost = errors.New("the command was applied, but its result is lost"
 // after a later Read or command of this replica: so look with Read, and repeat it if it is missing.
 // After ErrResultLost it was applied, and after any other error it never is. When ctx ends, the
 // error also matches ErrNoNode or ErrNoQuorum if that is why. ErrBusy says that the cluster has no
-// room for the command, even after a checkpoint, or that a member runs too old an hb.
+// room for the command, even after a checkpoint.
 func (r *Replica) Propose(ctx context.Context, command []byte) ([]byte, error) {
 	if len(command) > MaxCommandBytes {
 		return nil, core.Faultf(core.CodeBadInput, "the command has %d bytes: at most %d are allowed", len(command), MaxCommandBytes)

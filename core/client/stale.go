@@ -9,7 +9,7 @@ import (
 type staleKey struct{}
 
 // WithStale returns a context in which a task, its output and a schedule are read from the node's own copy.
-// Such a read needs no quorum, and may be out of date. Nodes before hb 0.10 ask a quorum all the same.
+// Such a read needs no quorum, and may be out of date.
 func WithStale(ctx context.Context) context.Context { return context.WithValue(ctx, staleKey{}, true) }
 
 // markStale adds the parameter stale to a request to which WithStale applies.

@@ -41,7 +41,7 @@ func (c *Client) OutputOfTaken(ctx context.Context, id string, follow bool, each
 // output returns the last line of the stream, which has the task. It calls waiting, unless that is
 // nil, when the node says why no output comes.
 func (c *Client) output(ctx context.Context, id string, follow, taken bool, each func(*api.Output) error, waiting func(string) error) (api.Output, error) {
-	path := taskPath(id, "/output?follow="+strconv.FormatBool(follow)+"&raw=true") // older nodes ignore raw
+	path := taskPath(id, "/output?follow="+strconv.FormatBool(follow)+"&raw=true")
 	seen := map[uint32]uint64{}
 	var last api.Output
 	f := follower{client: c, path: func() string { return path }, leaderless: taken, in: bufio.NewReaderSize(nil, lineBuffer)}

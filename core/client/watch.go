@@ -40,14 +40,16 @@ type valueWatcher struct {
 
 // take replaces older values in v, and reports whether v is to be passed on.
 func (w *valueWatcher) take(v *api.Values) (fresh bool, err error) {
-	cluster, applied := "", uint64(0)
-	if v.Cluster != nil && v.Applied != nil {
-		cluster = *v.Cluster
+	if v.Cluster == nil { // the node has not joined yet, so it has no values
+		return true, nil
+	}
+	applied := uint64(0)
+	if v.Applied != nil {
 		if applied, err = strconv.ParseUint(*v.Applied, 10, 64); err != nil {
 			return false, err
 		}
 	}
-	if !w.mark.View(cluster, applied) {
+	if !w.mark.View(*v.Cluster, applied) {
 		return false, nil
 	}
 	for i, value := range v.Values {
@@ -60,7 +62,7 @@ func (w *valueWatcher) take(v *api.Values) (fresh bool, err error) {
 			continue
 		}
 		v.Values[i] = w.newest[value.Key]
-		if cluster != "" && w.reverted[value.Key] != value.Index { // an older node may only be catching up
+		if w.reverted[value.Key] != value.Index {
 			w.reverted[value.Key] = value.Index
 			v.Reverted = append(v.Reverted, value.Key)
 		}

@@ -17,13 +17,13 @@ func TestAWatcherNeverGoesBack(t *testing.T) {
 		{"and catches up", "a", "21", "21", "21 []"},
 		{"a restore", "a", "5000", "10", "21 [x]"},
 		{"which is told once", "a", "5001", "10", "21 []"},
-		{"an older node replays", "", "", "11", "21 []"},
+		{"its node has lost its log", "a", "", "11", "nothing"},
 		{"the key is set again", "a", "5002", "5002", "5002 []"},
 		{"another cluster", "b", "3", "2", "2 []"},
 	} {
 		v := &api.Values{Cluster: new(c.cluster), Applied: new(c.applied), Values: []api.Value{{Key: "x", Index: c.index}}}
-		if c.cluster == "" {
-			v.Cluster, v.Applied = nil, nil
+		if c.applied == "" {
+			v.Applied = nil
 		}
 		fresh, err := w.take(v)
 		got := "nothing"
