@@ -388,7 +388,7 @@ func (f *Node) list(q ledger.Query) tasks.ListView {
 	queued.Status, queued.Attempts = "queued", nil
 	v.Tasks = slices.DeleteFunc(v.Tasks, func(t *wire.Task) bool {
 		return len(q.Status) > 0 && !slices.Contains(q.Status, t.Status) || q.Name != "" && t.Spec.Name != q.Name ||
-			t.SubmittedNanos < q.Since || len(q.Nodes) > 0 && (len(t.Attempts) == 0 || !slices.Contains(q.Nodes, core.NodeID(t.Attempts[0].Node)))
+			q.Schedule != "" && t.Schedule != q.Schedule || t.SubmittedNanos < q.Since || len(q.Nodes) > 0 && (len(t.Attempts) == 0 || !slices.Contains(q.Nodes, core.NodeID(t.Attempts[0].Node)))
 	})
 	if len(v.Tasks) > 1 && f.mode == "paged" { // one a page
 		at := min(int(q.After.Order), 1)

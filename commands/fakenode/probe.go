@@ -22,7 +22,7 @@ func fakeLink(lost int) linkprobe.Result {
 }
 
 // probe has b answer. At port 7003 is a link that loses packets on the way out, and large ones on
-// the way back; at port 7004 an old member.
+// the way back; at port 7004 a node that only echoes.
 func (f *Node) probe(q probe.Target) any {
 	if n := f.crowd(); n > 0 {
 		return crowdProbe(n, q.Node)
@@ -37,7 +37,7 @@ func (f *Node) probe(q probe.Target) any {
 			v.Link = fakeLink(6)
 			v.Link.Back.Passed, v.Link.Back.Dropped = 0, linkprobe.Large
 		case 7004:
-			v.Mode, v.Link.Out, v.Link.Back = linkprobe.Pings, linkprobe.Direction{}, linkprobe.Direction{}
+			v.Mode, v.Link.Out, v.Link.Back = linkprobe.Echoes, linkprobe.Direction{}, linkprobe.Direction{}
 		}
 		return v
 	}

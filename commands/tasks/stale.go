@@ -18,10 +18,9 @@ func staleFlag() cli.Flag {
 // withStale makes an action obey --stale, and name that flag if it fails for want of a majority.
 func withStale(run func(*call.Call) error) func(*call.Call) error {
 	return func(c *call.Call) error {
-		remedy := "to see what this node knows, add --stale"
 		if c.Bool("stale") {
 			c.Context.Context = client.WithStale(c.Context.Context)
-			remedy = "--stale needs a member that runs hb 0.10 or later"
+			return run(c)
 		}
 		err := run(c)
 		fault, ok := errors.AsType[*core.Fault](err)
@@ -29,7 +28,7 @@ func withStale(run func(*call.Call) error) func(*call.Call) error {
 			return err
 		}
 		hinted := *fault
-		hinted.Hint = strings.TrimSuffix(remedy+"; "+fault.Hint, "; ")
+		hinted.Hint = strings.TrimSuffix("to see what this node knows, add --stale; "+fault.Hint, "; ")
 		return &hinted
 	}
 }

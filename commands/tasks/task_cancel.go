@@ -53,9 +53,7 @@ func openTasks(c *call.Call, cl *client.Client, q client.TaskQuery) (ids []strin
 			return nil, err
 		}
 		for _, t := range page.Tasks {
-			if q.Schedule == "" || render.Text(t.Schedule) == q.Schedule { // an old node ignores that filter
-				ids = append(ids, t.ID)
-			}
+			ids = append(ids, t.ID)
 		}
 		if page.Next == nil {
 			return ids, nil

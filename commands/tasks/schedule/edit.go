@@ -16,7 +16,6 @@ import (
 	"hb/commands/render"
 	"hb/core"
 	"hb/core/api"
-	"hb/core/client"
 	"hb/core/consensus/ledger"
 	"hb/core/linux"
 	"hb/core/text/shellwords"
@@ -72,7 +71,7 @@ func (c *Command) checkEditable(sc *api.Schedule) error {
 	_, err := ask(c, func(ctx context.Context) (*api.ScheduleChange, error) { return c.Client.CheckSchedule(ctx, trial) })
 	fault, isFault := errors.AsType[*core.Fault](err)
 	denied := isFault && fault.Code == core.CodeDenied
-	if denied || client.IsOlder(err) {
+	if denied {
 		return err
 	}
 	return nil

@@ -264,7 +264,7 @@ func (conv *conversion) placeTasks(file string) error {
 		}
 		conv.note("put %s into /etc/hb/hb.d on the members that shall run these jobs, and type hb config reload there", file)
 		if conv.private {
-			conv.note("keep the mode of %s, 0600; members older than hb 0.4 refuse it if it has the key env", file)
+			conv.note("keep the mode of %s, 0600", file)
 		}
 	default:
 		conv.schedules.WriteString("\n")
