@@ -337,7 +337,7 @@ func (r *outputReader) keepAlive(t *wire.Task) {
 }
 
 // sendPull sends the open pull. A retry keeps the ID, so that a late answer counts. Retries
-// back off, because hb 0.8 and earlier answer each of them in full. They ask for no chunks ahead.
+// back off, so that their answers do not fill a slow link. They ask for no chunks ahead.
 func (r *outputReader) sendPull(a *wire.Attempt, ahead int) {
 	p := r.part
 	r.due = p.view.Now().Add(pullRetry<<min(r.retries/3, 2) + cluster.TimeoutTrips*p.host.PathRTT(core.NodeID(a.Node)))

@@ -94,14 +94,6 @@ func (*fixture) Labels(id core.NodeID) *wire.Row       { return member.ToWire(0,
 func (*fixture) PathRTT(core.NodeID) time.Duration     { return 0 }
 func (*fixture) Load() core.Load                       { return core.Load{Slots: 1} }
 
-// downgrade replaces the ledger by one at a lower feature level.
-func (f *fixture) downgrade(level core.Features) {
-	f.Ledger = ledger.Found(f.Self.Cluster, "test", 0)
-	f.apply(&wire.Command{Body: &wire.Command_MemberUp{MemberUp: &wire.MemberUp{Rows: []*wire.Row{f.Labels(1)}}}})
-	f.apply(&wire.Command{Body: &wire.Command_RaiseFeatures{RaiseFeatures: &wire.RaiseFeatures{To: uint32(level)}}})
-	f.Committed = nil
-}
-
 // apply applies a command that the ledger must accept, and returns its fence.
 func (f *fixture) apply(c *wire.Command) uint64 {
 	f.t.Helper()
