@@ -195,6 +195,9 @@ func TestNothingIsBroadcastBesideANodeOnLoopback(t *testing.T) {
 		if r.URL.Path == "/v1/members" {
 			answer = `{"members":[{"name":"a","self":true,"status":"alive","address":"127.0.0.1:7001"}]}`
 		}
+		if r.URL.Path == "/v1/problems" {
+			answer = `{"status":{}}`
+		}
 		fmt.Fprint(w, answer)
 	})}
 	go func() { _ = node.Serve(l) }()

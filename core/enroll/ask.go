@@ -85,7 +85,7 @@ type Admitted struct {
 	// Server is the member that answered.
 	Server core.NodeID
 
-	epoch   core.Epoch // of that member's log; 0 from an older hb
+	epoch   core.Epoch // of that member's log
 	byToken bool       // the member was shown the token
 }
 

@@ -99,19 +99,6 @@ func TestATokenIsShownToItsOwnClusterOnly(t *testing.T) {
 	}
 }
 
-// An older hb takes a trial for a machine that wants in without proof.
-func TestAnOlderMemberTellsTheTimeAndLetsNobodyIn(t *testing.T) {
-	d := newDoor(t)
-	old := &wire.Enroll{Version: version, Name: "b", Token: d.founded.Token.RawID(), Secret: d.founded.Token.Secret.Reveal()}
-	refused(t, check(old, []byte("one")), core.CodeBadInput, "does not prove")
-	seen := &Seen{}
-	q := d.trial()
-	q.read(seen, &wire.Enrolled{Refused: verdict(check(old, nil)), WallNanos: time.Now().UnixNano()}, time.Now())
-	if seen.Tried || seen.Refused != nil || !seen.Timed {
-		t.Errorf("%+v", seen)
-	}
-}
-
 func TestWhoIsNoMemberIsNotAsked(t *testing.T) {
 	keys, err := pki.NewKeys(crand.Reader)
 	if err != nil {

@@ -10,7 +10,7 @@ import (
 // a sentence only where it is taken straight from its field or its error.
 var wordingRule = rule{
 	name: "no decision by wording",
-	why:  "a message may be reworded: have the node send a core.Cause, and put what older nodes say in core/client/older.go or core/wire/wording.go",
+	why:  "a message may be reworded: have the node send a core.Cause, and put what older nodes say in core/client/older.go",
 	check: func(t *tree) (found []finding) {
 		for _, f := range t.pick(readsNoSentences) {
 			ast.Inspect(f.ast, func(n ast.Node) bool {
@@ -39,7 +39,6 @@ var wordingRule = rule{
 // sentenceReaders are the files that turn text into codes, for text that hb cannot change.
 var sentenceReaders = []string{
 	"core/client/older.go",           // what older nodes tell a client
-	"core/wire/wording.go",           // what older members tell a peer
 	"core/consensus/ledger/cause.go", // what the log has stored
 	"core/config/parse.go",           // errors of the TOML library
 	"core/daemon/results/keeper.go",  // errors of bbolt

@@ -157,7 +157,7 @@ func probeNotes(totals []probeTotal) (lines []string) {
 	targets := map[string][]string{}
 	for _, t := range totals {
 		if t.Pings == nil {
-			return []string{oldNodeNote}
+			continue
 		}
 		notes := linkProblems(t.Probe)
 		if t.Unmeasured != nil && t.Pings.Answered > 0 {
@@ -176,10 +176,7 @@ func probeNotes(totals []probeTotal) (lines []string) {
 	return lines
 }
 
-const (
-	oldNodeNote    = "loss and large packets are not measured: the node here is older than hb 0.3"
-	unmeasuredNote = "the direction of loss and large packets are not measured for %s: "
-)
+const unmeasuredNote = "the direction of loss and large packets are not measured for %s: "
 
 // printNotes writes lines below a table for people.
 func printNotes(c *console.Console, lines []string) {

@@ -94,7 +94,7 @@ func printMesh(c *console.Console, o Options, total *meshTotal, dead, streams []
 		}
 	}
 	words := slices.Concat(m.problems(), streams)
-	printNotes(c, slices.Concat(words, m.unmeasured()))
+	printNotes(c, words)
 	if len(words) > 0 {
 		return console.Exit(1)
 	}

@@ -8,7 +8,6 @@ import (
 	"hb/commands/console"
 	"hb/commands/render"
 	"hb/core/api"
-	"hb/core/text/hostlist"
 )
 
 // meshTotal sums up the meshes of hb probe --mesh --count. It has the members of the first.
@@ -88,22 +87,4 @@ func pairDamage(p api.MeshPair) string {
 		return pingLoss(p.Pings) + " unanswered"
 	}
 	return ""
-}
-
-// unmeasured returns a note on what the mesh could not measure.
-func (m *matrix) unmeasured() []string {
-	measured := false
-	for i, member := range m.members {
-		measured = measured || member.Self && slices.ContainsFunc(m.pairs[i], func(p api.MeshPair) bool { return p.Pings != nil })
-	}
-	if !measured && slices.ContainsFunc(m.members, func(member api.MeshMember) bool { return member.Self && member.Answered }) {
-		return []string{oldNodeNote}
-	}
-	old := func(i int) bool { return m.members[i].Unmeasured != nil }
-	for i, member := range m.members {
-		if old(i) {
-			return []string{fmt.Sprintf(unmeasuredNote, hostlist.Few(m.names(old))) + *member.Unmeasured}
-		}
-	}
-	return nil
 }

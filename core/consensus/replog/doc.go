@@ -47,8 +47,6 @@
 //     first part of the wait, and the new leader's the rest. core.LeaseGrace allows for both.
 //   - A vote is delayed. The new leader subtracts the duration from the time of arrival, so the
 //     moment only gets later.
-//   - A voter runs hb 0.8 or earlier. Its vote says nothing, and counts as if it had just heard a
-//     leader. As a leader, it starts all leases again.
 //   - The cluster was restored. Votes say nothing about the cluster before, so the leader waits for
 //     a whole lease.
 //

@@ -178,19 +178,6 @@ func TestASnapshotDamagedOnItsWayIsNotTaken(t *testing.T) {
 	w.until("all level", 20*time.Second, w.level)
 }
 
-func TestWhoHasNoSnapshotAsNewAsWantedGivesNone(t *testing.T) {
-	w, _ := behind(t, 4)
-	s := w.leader()
-	at := s.log.SnapshotIndex()
-	for least, want := range map[uint64]bool{at - 1: true, at: true, at + 1: false} {
-		for _, e := range s.log.Step(w.now, PullAsked{From: 99, Pull: &wire.Pull{From: 1, Least: least}}) {
-			if p, is := e.(Page); is && (len(p.Page.SnapshotMeta) > 0) != want || is && len(p.Page.Entries) > 0 {
-				t.Errorf("at least %d, where %d is the newest: %v", least, at, p.Page)
-			}
-		}
-	}
-}
-
 func TestASnapshotWhoseSourceHasDiedIsSoughtElsewhereAtOnce(t *testing.T) {
 	for seed := range uint64(5) {
 		w, away := behind(t, seed)

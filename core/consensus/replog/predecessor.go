@@ -34,8 +34,8 @@ func (l *Log) addSilence(vote *raftpb.Message) {
 	vote.Context = binary.BigEndian.AppendUint64(nil, uint64(silence))
 }
 
-// silenceOf returns the silence that a vote reports. A vote of hb 0.8 or earlier reports none, so
-// its voter may have heard a leader just now.
+// silenceOf returns the silence that a vote reports. If it reports none, its voter
+// may have heard a leader just now.
 func silenceOf(vote *raftpb.Message) time.Duration {
 	if len(vote.GetContext()) != silenceBytes {
 		return 0

@@ -20,8 +20,7 @@
 //	Unchecked  no clock has a majority, and none that is known disagrees
 //
 // Voters ask each other every minute, so a new leader usually has its verdict at
-// once. Older releases do not tell their clocks: they count as voters, and agree
-// with nobody.
+// once.
 //
 // # Deleting
 //

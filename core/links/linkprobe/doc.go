@@ -19,7 +19,7 @@
 //
 // # Limits
 //
-// A peer that does not know probes is sent pings or echoes. These measure the round-trip
+// A node at a bare address is sent echoes. These measure the round-trip
 // time and the loss of both directions together, and no sizes. The time of one direction
 // is not measured: that needs synchronized clocks. An answer that takes longer than 1.5 s
 // may count as lost.

@@ -15,7 +15,6 @@ type Mode int
 // The modes.
 const (
 	Probes Mode = iota // a member that runs this package
-	Pings              // an older member
 	Echoes             // any node at an address
 )
 
@@ -177,7 +176,7 @@ func (m *Machine) probe(now core.Instant, l *link, c class) {
 	seq := len(l.sentAt)
 	l.sentAt = append(l.sentAt, now)
 	l.sent[c] |= 1 << seq
-	kind := [...]wire.Kind{Probes: wire.KindProbe, Pings: wire.KindPing, Echoes: wire.KindEcho}[l.peer.Mode]
+	kind := [...]wire.Kind{Probes: wire.KindProbe, Echoes: wire.KindEcho}[l.peer.Mode]
 	p := wire.Packet{Kind: kind, Nonce: l.nonce | uint64(seq), Target: l.peer.ID}
 	switch c {
 	case largeOut:
@@ -211,10 +210,6 @@ func (m *Machine) payload(to netip.AddrPort, size int) uint16 {
 
 func (m *Machine) receive(now core.Instant, p *wire.Packet) {
 	switch p.Kind {
-	case wire.KindAck:
-		if p.Target == 0 {
-			m.answer(now, Pings, p.From, p)
-		}
 	case wire.KindEchoReply:
 		m.answer(now, Echoes, 0, p)
 	case wire.KindProbe, wire.KindProbeReply:

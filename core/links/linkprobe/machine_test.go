@@ -63,13 +63,6 @@ func measure(t *testing.T, mode Mode, network path) (Result, time.Duration) {
 		if err := wire.DecodePacket(p, f.data); err != nil {
 			t.Fatal(err)
 		}
-		if mode == Pings && f.to == peer {
-			if p.Kind != wire.KindPing {
-				t.Fatalf("an old member got a %v", p.Kind)
-			}
-			send(peer, self, wire.Packet{Kind: wire.KindAck, Nonce: p.Nonce})
-			continue
-		}
 		step(f.to, Received{Packet: p})
 	}
 	return results[0], now.Sub(start)
@@ -156,19 +149,6 @@ func TestNoDirectionOfADeadPeerIsKnown(t *testing.T) {
 	r, took := measure(t, Probes, dropping(func(_, to core.NodeID, _ int) bool { return to == peer }))
 	if r != (Result{Peer: peer, Sent: maxTrain, Best: -1, Mean: -1, Worst: -1}) || took > 2500*time.Millisecond {
 		t.Errorf("%+v after %v", r, took)
-	}
-}
-
-func TestAnOldPeerShowsOnlyRoundTrips(t *testing.T) {
-	sent := 0
-	r, _ := measure(t, Pings, dropping(func(from, _ core.NodeID, _ int) bool {
-		if from == self {
-			sent++
-		}
-		return from == self && sent%4 == 0
-	}))
-	if r.Sent != 20 || r.Answered != 15 || r.Mean != 2*time.Millisecond || r.Out != (Direction{}) || r.Back != (Direction{}) {
-		t.Errorf("%+v", r)
 	}
 }
 

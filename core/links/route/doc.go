@@ -48,6 +48,5 @@
 //
 // # Limits
 //
-// A path has at most one relay. Relays and both ends need feature level 6; for
-// an older peer the machine only tells whether the direct link works.
+// A path has at most one relay.
 package route

@@ -119,7 +119,7 @@ type (
 	}
 
 	// Leased says which sessions the leader has renewed after question ID, and
-	// their fences in its ledger. A leader of hb 0.2 names no fences.
+	// their fences in its ledger.
 	Leased struct {
 		ID       uint64
 		Sessions [][]byte

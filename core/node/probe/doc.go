@@ -22,8 +22,6 @@
 //   - A Target is answered when each way has succeeded or failed. The stream gets at most
 //     7 s; the link prober and the membership machine limit the other ways.
 //   - A Mesh is answered after at most two rounds of 4 s.
-//   - A member that is too old for probes is sent pings instead, and is not asked to
-//     relay a probe.
 //   - Only a known member of this cluster gets an answer to a probe, or counts as a contact.
 //   - A MeshAsk is relayed only if it comes from its asker, so it cannot loop.
 //   - A node measures for at most 8 meshes at a time, each of at most [MaxMesh] members. A
