@@ -232,7 +232,7 @@ func (c *Config) taskTOML() string {
 				continue // to say it would be more than the default
 			}
 			if k.name == "env" && len(c.Tasks[name].Env) == 0 {
-				continue // hb 0.3 does not know the key
+				continue // most tasks have none
 			}
 			if k.name == "accept_files" && !c.Tasks[name].AcceptFilesSet {
 				continue // neither value means the same as none

@@ -69,7 +69,6 @@
 //	work/spares/                     sent files for the next element     core/files/spares
 //	scripts/                         scripts of running attempts         core/tasks/runnerd
 //	tasks.sock, tasks.lock           of the runner process               core/tasks/runnerlink
-//	runner.sock, runner.lock         of an earlier version's runner      core/tasks/runnerlink
 //	address                          where members reached the node      core/daemon/transport
 //	damage                           the last damage found               core/daemon/disk
 //	strength                         the speed of a core                 core/daemon/resources

@@ -110,7 +110,7 @@ func isAbsent(err error) bool {
 }
 
 func (s *Session) fetch(ctx context.Context, r Result, t Target) (err error) {
-	filter := bundle.Filter{Pattern: glob.Normalize(t.Pattern)} // the member may run an older hb
+	filter := bundle.Filter{Pattern: glob.Normalize(t.Pattern)}
 	for _, pattern := range s.Exclude {
 		filter.Exclude = append(filter.Exclude, glob.Normalize(pattern))
 	}

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -29,8 +28,6 @@ const (
 	fanOut = 16
 )
 
-var errOlder = errors.New("runs an older hb")
-
 // post sends JSON to a machine, and decodes its answer unless that is nil.
 func (s *Service) post(ctx context.Context, to taskfiles.Peer, path string, patience time.Duration, request, answer any) error {
 	body, err := json.Marshal(request)
@@ -47,8 +44,6 @@ func (s *Service) post(ctx context.Context, to taskfiles.Peer, path string, pati
 	}
 	defer func() { _ = response.Body.Close() }() // it was only read
 	switch {
-	case response.StatusCode == http.StatusNotFound, s.worker && response.StatusCode == http.StatusForbidden:
-		return fmt.Errorf("%s %w", to.Name(), errOlder)
 	case response.StatusCode == http.StatusConflict:
 		return fmt.Errorf("%s: %w", to.Name(), errEvicting)
 	case response.StatusCode != http.StatusOK:

@@ -153,10 +153,10 @@ func (f *fixture) answer(self *machine, q node.Request) any {
 		return tasks.RetentionView{Schedules: f.schedules}
 	case status.Get:
 		var view status.View
-		view.Features.Cluster = core.FeaturesCopyReport + 1
+		view.Features.Cluster = core.FeaturesNow
 		return view
 	case tasks.GetCopyNotes:
-		return tasks.CopyNotes{CanReport: true}
+		return tasks.CopyNotes{}
 	case tasks.ReportCopies:
 		f.report.Store(q.Report)
 	case status.GetMembers:

@@ -114,8 +114,5 @@ func outcomeOf(err error) copies.Outcome {
 // first copy, without which two members could keep an expired one alive between them.
 func copyPath(e copies.Send, pool string, written int64) string {
 	query := url.Values{"pool": {pool}, "written": {strconv.FormatInt(written, 10)}}
-	if e.Repair {
-		query.Set("spare", "") // a member of hb 0.7 then refuses what it would delete again
-	}
 	return fmt.Sprintf("/copies/%v?%s", e.Key.Fence(), query.Encode())
 }

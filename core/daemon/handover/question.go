@@ -17,7 +17,6 @@ import (
 )
 
 // A question says how sure a machine must be that it has a result. It is the query of the request.
-// Machines before hb 0.9 only look for the name of the file.
 type question string
 
 const (

@@ -66,7 +66,10 @@ func TestAResultThatNobodyNeedsKeepsNoWorker(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t)
 		f.refusedTask(1)
-		f.onRequest(func(w http.ResponseWriter, _ *http.Request, _ http.Handler) {
+		f.onRequest(func(w http.ResponseWriter, r *http.Request, _ http.Handler) {
+			if r.URL.Path == "/remind" {
+				return
+			}
 			w.Header().Set(service.UnneededHeader, "1")
 			w.WriteHeader(http.StatusForbidden)
 		})

@@ -47,8 +47,7 @@ func (s *Service) remindWorker(ctx context.Context, machine status.MemberView) e
 	})
 }
 
-// requestReminder has a member call remindWorker for this machine, if it is a worker. Members before
-// hb 0.9 cannot, which is no error.
+// requestReminder has a member call remindWorker for this machine, if it is a worker.
 func (s *Service) requestReminder(ctx context.Context) error {
 	if !s.worker {
 		return nil
@@ -65,9 +64,7 @@ func (s *Service) requestReminder(ctx context.Context) error {
 		if err == nil {
 			return nil
 		}
-		if !errors.Is(err, errOlder) {
-			failures = append(failures, err)
-		}
+		failures = append(failures, err)
 		if len(failures) == remindTries {
 			break
 		}

@@ -30,15 +30,15 @@ func TestAWorkerReplacesDamagedCopiesBeforeItGoes(t *testing.T) {
 	}
 }
 
-func TestAWorkerGoesUncheckedOnlyAmongOlderMembers(t *testing.T) {
-	for status, goes := range map[int]bool{http.StatusForbidden: true, http.StatusServiceUnavailable: false} {
+func TestAWorkerDoesNotGoUnchecked(t *testing.T) {
+	for _, status := range []int{http.StatusForbidden, http.StatusServiceUnavailable} {
 		synctest.Test(t, func(t *testing.T) {
 			f := newFixture(t)
 			f.onRequest(func(w http.ResponseWriter, _ *http.Request, _ http.Handler) { w.WriteHeader(status) })
 			_, stay, err := f.worker.Release(t.Context(), control.Release{Machine: f.worker.id})
 			stay()
-			if (err == nil) != goes {
-				t.Errorf("members answer %d: got %v, want success: %t", status, err, goes)
+			if err == nil {
+				t.Errorf("members answer %d: got success, want an error", status)
 			}
 		})
 	}

@@ -44,7 +44,7 @@ func (m *Manager) AwaitFetches(ctx context.Context, id core.NodeID) {
 }
 
 // isFetchedFrom reports whether a machine says that somebody is fetching files from it. One that
-// is down, or runs an hb before 0.7, does not.
+// is down does not.
 func (m *Manager) isFetchedFrom(ctx context.Context, id core.NodeID) bool {
 	ctx, cancel := context.WithTimeout(ctx, fetchAnswer)
 	defer cancel()

@@ -82,7 +82,7 @@ func (m *Manager) SourceOf(ctx context.Context, machine core.NodeID, spec *wire.
 	}
 	defer func() { _ = answer.Body.Close() }() // it was only read
 	name, err := io.ReadAll(io.LimitReader(answer.Body, maxSourceName))
-	if err != nil || answer.StatusCode != http.StatusOK { // as before hb 0.11
+	if err != nil || answer.StatusCode != http.StatusOK {
 		return ""
 	}
 	return strings.Map(printable, string(name))

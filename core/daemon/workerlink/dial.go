@@ -226,7 +226,7 @@ func (u *Uplink) isQueued() bool {
 }
 
 // stretch lengthens a time after which a worker opens a further connection, if its last handshake was
-// slow. Neither a slow link nor a member before hb 0.11 tells a worker that it has to wait.
+// slow. A slow link does not tell a worker that it has to wait.
 func (u *Uplink) stretch(d time.Duration) time.Duration {
 	return max(d, min(slowHandshakes*time.Duration(u.lastHandshake.Load()), lastPatience))
 }

@@ -65,7 +65,7 @@ func requestTunnel(ctx context.Context, g stream.Guest, to core.NodeID) error {
 	case !stop():
 		return errors.New("the relay does not answer")
 	case err != nil:
-		return errors.New("the relay has closed the connection; before hb 0.7, members relay nothing for workers")
+		return errors.New("the relay has closed the connection")
 	case tunnelAnswer(answer[0]) != tunnelOpen:
 		return tunnelAnswer(answer[0])
 	}

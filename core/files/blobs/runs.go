@@ -3,9 +3,7 @@ package blobs
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"io"
 	"math/rand/v2"
 	"net/http/httptrace"
 	"net/netip"
@@ -146,9 +144,6 @@ func (d *download) fetchTogether(ctx context.Context, r run, buf []byte) (rest r
 	defer func() { _ = answer.Body.Close() }() // it was only read
 	for ; r.count > 0; r.count-- {
 		b, err := d.readPiece(answer.Body, giver, r.piece, buf)
-		if errors.Is(err, io.EOF) { // an older member sends one piece
-			return r, nil
-		}
 		if err != nil {
 			return d.giveUp(r, giver), nil
 		}

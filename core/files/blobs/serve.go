@@ -31,7 +31,7 @@ const (
 //	GET  /blobs/ID/from?of=N,N  who gives the asker each of these pieces: a line for each,
 //	                            with an address, or empty: this member itself
 //	GET  /blobs/ID/N            a piece
-//	GET  /blobs/ID/N?count=K    up to K pieces from there on; before hb 0.10, only the first
+//	GET  /blobs/ID/N?count=K    up to K pieces from there on
 //	GET  /blobs/ID/index        the hash and length of each of its chunks
 //	GET  /blobs/ID/N/parts?of=FROM-TO,FROM-TO  these bytes of a piece
 //	POST /blobs/ID/fetch        fetch it from the asker; the answer comes when it is there

@@ -54,17 +54,15 @@ const (
 
 // WorthOf returns the worth of the copy on r.Self, given the members that have one.
 //
-// Two members must never delete a result because of each other. Exclusive says that the members take
-// turns: from before its own question until it has deleted, each refuses the question of another that
-// wants to delete. Members before hb 0.9 do not, so among them only a better rank can be relied on.
-func WorthOf(key Key, r Roster, holders []core.NodeID, exclusive bool) Worth {
+// Two members must never delete a result because of each other. So the members take turns: from before its
+// own question until it has deleted, each refuses the question of another that wants to delete.
+func WorthOf(key Key, r Roster, holders []core.NodeID) Worth {
 	worth := Last
 	for _, m := range r.Members {
 		if m.ID == r.Self || !slices.Contains(holders, m.ID) {
 			continue
 		}
-		keeps := exclusive || Rank(key, []core.NodeID{m.ID, r.Self})[0] == m.ID
-		if keeps && !m.Drained {
+		if !m.Drained {
 			return Spare
 		}
 		worth = Shared

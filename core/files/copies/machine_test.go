@@ -211,23 +211,9 @@ func TestEveryLaterPoolFindsRoomAndNoneCausesADeletion(t *testing.T) {
 	}
 }
 
-func TestOfAllOlderHoldersOneNeverTakesItsCopyForASpare(t *testing.T) {
-	holders := []core.NodeID{3, 5, 8}
-	for fence := range core.Fence(20) {
-		got := map[Worth]int{}
-		for _, id := range holders {
-			r := Roster{Self: id, Members: []Member{{ID: 3}, {ID: 5}, {ID: 8}}}
-			got[WorthOf(ResultKey(fence), r, holders, false)]++
-		}
-		if got[Spare] != 2 || got[Shared] != 1 {
-			t.Errorf("result %d: got %v, want two spare copies and a shared one", fence, got)
-		}
-	}
-}
-
 func TestACopyIsNoSpareBecauseOfADrainedMember(t *testing.T) {
 	r := Roster{Self: 1, Members: []Member{{ID: 1}, {ID: 2, Drained: true}}}
-	if got := WorthOf(ResultKey(1), r, []core.NodeID{1, 2}, true); got != Shared {
+	if got := WorthOf(ResultKey(1), r, []core.NodeID{1, 2}); got != Shared {
 		t.Errorf("got the worth %d, want %d", got, Shared)
 	}
 }

@@ -86,7 +86,6 @@ func New(env part.Env, host Host, o Options) *Part {
 	p.Agent = NewAgent(agentHost{p}, host.Perform, runner.New(runner.Options{
 		Boot: o.Boot, Node: self.ID, Instance: self.Instance, Slots: o.Slots, Has: self.Offer.GetHas(), Doubtful: o.JournalSince,
 		Overload: env.View.Overload, Tickets: env.Clients.Tickets(),
-		Features: func() core.Features { return env.View.Ledger().Features() },
 	}, o.Journal))
 	p.dispatcherStepper = part.NewStepper(p.dispatcher.Step, p.performDispatcher)
 	return p

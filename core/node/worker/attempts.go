@@ -39,7 +39,6 @@ func (w *Worker) newRunner(journal []*wire.Record, doubtful core.Instance) {
 	r := runner.New(runner.Options{
 		Boot: w.opts.Boot, Node: w.opts.ID, Instance: w.instance, Slots: w.opts.Slots, Has: w.opts.Offer.GetHas(), Doubtful: doubtful,
 		HandsOver: true, Abandoned: abandoned, Tickets: w.clients.Tickets(),
-		Features: func() core.Features { return core.Features(w.link.roster.GetFeatures()) },
 	}, journal)
 	w.work = attempts{
 		Agent: work.NewAgent(agentHost{w}, w.toDriver, r), runner: r, keeps: map[uint64]*wire.Spec{},

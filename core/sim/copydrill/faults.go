@@ -85,7 +85,7 @@ func (w *world) forget(h *host) {
 func (w *world) evict(h *host) {
 	for _, f := range w.files {
 		isCopy := h.disk[f] && f.kind == copies.Results && !h.worker
-		if !isCopy || copies.WorthOf(f.Key, w.roster(h), h.census(f)[0].Holders, true) != copies.Spare {
+		if !isCopy || copies.WorthOf(f.Key, w.roster(h), h.census(f)[0].Holders) != copies.Spare {
 			continue
 		}
 		w.logf("n%d evicts file %d", h.id, f.Key.Fence())

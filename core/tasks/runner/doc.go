@@ -106,7 +106,7 @@
 // other such attempts only if the driver has just measured that enough is left (memory.go). Held
 // tells the leader that measurement and the attempts that do not fit, and the leader asks those back.
 // The refusal is durable without a write: such an attempt has no intent in the journal, and its grant
-// names this instance, so no later run of the node starts it. Under a leader of hb 0.10 it waits here.
+// names this instance, so no later run of the node starts it.
 //
 // # Attempts with a lease
 //

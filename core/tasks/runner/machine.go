@@ -64,8 +64,6 @@ type Options struct {
 	HandsOver bool
 	// Tickets numbers the requests for leases. If it is nil, they count from 1.
 	Tickets *ticket.Source
-	// Features returns the cluster's feature level. If it is nil, that is the newest.
-	Features func() core.Features
 }
 
 // Machine is the runner.

@@ -88,7 +88,7 @@ func (w *workshop) serve(o options) {
 // connect is a daemon that comes.
 func (w *workshop) connect(left ...*wire.Started) {
 	w.t.Helper()
-	link, hello, err := runnerlink.DialSocket(w.dir, w.names.socketName(), "test")
+	link, hello, err := runnerlink.DialSocket(w.dir, runnerlink.SocketName, "test")
 	if err != nil || hello.Version != runnerlink.Version || hello.Build != "test" {
 		w.t.Fatalf("it says %v, %v", hello, err)
 	}

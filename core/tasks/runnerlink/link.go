@@ -34,13 +34,10 @@ const helloTime = 10 * time.Second
 // lazyDelay is how long SendLater may hold a message.
 const lazyDelay = 250 * time.Millisecond
 
-// The files in the data directory by which a runner process is found. That of hb 0.1
-// used ElderSocket and ElderLock.
+// The files in the data directory by which a runner process is found.
 const (
-	SocketName  = "tasks.sock"
-	LockName    = "tasks.lock"
-	ElderSocket = "runner.sock"
-	ElderLock   = "runner.lock"
+	SocketName = "tasks.sock"
+	LockName   = "tasks.lock"
 )
 
 // Link is a stream of messages between a daemon and its runner process: frames

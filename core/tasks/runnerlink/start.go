@@ -121,10 +121,13 @@ func awaitReady(said *os.File) error {
 	return err
 }
 
+// firstLockName is LockName in a data directory of hb 0.1.
+const firstLockName = "runner.lock"
+
 // Been reports whether a data directory has ever had a runner process, as far as can
 // be seen.
 func Been(dataDir string) bool {
-	for _, name := range []string{LockName, ElderLock} {
+	for _, name := range []string{LockName, firstLockName} {
 		if _, err := os.Stat(filepath.Join(dataDir, name)); !os.IsNotExist(err) {
 			return true
 		}

@@ -10,7 +10,7 @@ import (
 // Match is like path.Match, but reads brackets as the shell does; see Normalize.
 func Match(pattern, name string) (bool, error) { return path.Match(Normalize(pattern), name) }
 
-// Normalize rewrites a pattern so that path.Match, which members of hb 0.3 use, reads it as the
+// Normalize rewrites a pattern so that path.Match reads it as the
 // shell does: [!a] negates, a leading ] and an outer - stand for themselves, and [[:digit:]] is a
 // class of ASCII characters. An unknown class makes the pattern malformed.
 func Normalize(pattern string) string {
