@@ -4,60 +4,50 @@ import (
 	"testing"
 	"time"
 
-	"google.golang.org/protobuf/proto"
-	"google.golang.org/protobuf/types/dynamicpb"
-
 	"hb/core"
-	"hb/core/node/status"
 	"hb/core/sim/simtest"
-	"hb/core/wire"
 	"hb/core/wire/released"
 )
 
-// A member of a release stops at an entry or a snapshot with a field that it does not know.
-func TestUnderFaultsAMixedClusterWritesOnlyWhatEachReleaseReads(t *testing.T) {
-	releases := released.All(t)
-	simtest.Each(t, simtest.Counts{Short: 3, Full: uint64(len(releases))}, func(t *testing.T, age uint64) {
-		r := releases[len(releases)-1-int(age)%len(releases)]
-		t.Log("release", r.Version)
-		writesOnlyWhatIsRead(t, r.Commit, core.Features(r.Level))
-	})
-}
-
-func writesOnlyWhatIsRead(t *testing.T, release string, level core.Features) {
-	for seed := uint64(1); seed <= 3; seed += 2 { // odd seeds keep their whole log
+// A member of the last release stops at an entry or a snapshot with a field that it does not know.
+func TestUnderFaultsAMixedClusterWritesOnlyWhatTheLastReleaseReads(t *testing.T) {
+	release := released.Last(t)
+	simtest.Each(t, simtest.Counts{Short: 2, Full: 12}, func(t *testing.T, n uint64) {
 		faults := AllFaults()
 		faults.Disaster = 0 // a restore would drop the log before it is looked at
-		w := New(Options{Seed: seed, Time: 45 * time.Second, Faults: faults})
+		// Odd seeds keep their whole log.
+		w := New(Options{Seed: 2*n + 1, Time: 45 * time.Second, Faults: faults})
 		t.Cleanup(w.Close)
 		for _, old := range []int{0, 2, 3} { // the operator removes two members at the end
-			w.Install(old, level)
+			w.Install(old, core.Features(release.Level))
 		}
 		if _, err := w.run(); err != nil {
 			t.Fatal(err)
 		}
-		known := func(m proto.Message, data []byte) {
-			t.Helper()
-			old := dynamicpb.NewMessage(releasedSchema(t, release, m.ProtoReflect().Descriptor().Name()))
-			if err := proto.Unmarshal(data, old); err != nil {
-				t.Fatal(err)
-			}
-			if more := strange(old); len(more) > 0 {
-				t.Errorf("seed %d: %s does not know all of %v", seed, release, more)
-			}
+		wantReadable(t, w, release.Commit)
+	})
+}
+
+// Each host gets the new program at its first restart, which the faults or the test bring about.
+func TestUnderFaultsARollingUpgradeLosesNothing(t *testing.T) {
+	release := released.Last(t)
+	simtest.Each(t, simtest.Counts{Short: 2, Full: 12}, func(t *testing.T, seed uint64) {
+		faults := AllFaults()
+		faults.Disaster = 0
+		w := New(Options{Seed: seed + 1, Time: 45 * time.Second, Faults: faults})
+		t.Cleanup(w.Close)
+		for i, h := range w.hosts {
+			w.Install(i, core.Features(release.Level))
+			w.after(time.Duration(10+5*i)*time.Second, func() {
+				w.Install(i, core.FeaturesNow)
+				if h.up() {
+					w.Kill(i)
+					w.Restart(i)
+				}
+			})
 		}
-		until(t, w, 10*time.Second, func() bool { return w.Leader() >= 0 })
-		log := w.Ask(w.Leader(), status.FollowLog{})
-		until(t, w, 10*time.Second, func() bool { return log.Done })
-		all := &wire.Entry{}
-		for _, r := range log.Replies {
-			all.Commands = append(all.Commands, r.(status.LogRecord).Commands...)
+		if _, err := w.run(); err != nil {
+			t.Fatal(err)
 		}
-		if len(all.Commands) < 10 {
-			t.Errorf("seed %d: the log has only %d commands", seed, len(all.Commands))
-		}
-		known(all, wire.Marshal(all))
-		known(&wire.Ledger{}, w.referee.ledger.Encode())
-		w.Close()
-	}
+	})
 }

@@ -19,15 +19,11 @@ import (
 	"hb/core"
 	"hb/core/node"
 	"hb/core/node/locks"
-	"hb/core/node/replicas"
 	"hb/core/node/status"
 	"hb/core/node/tasks"
-	"hb/core/node/values"
 	"hb/core/wire"
+	"hb/core/wire/released"
 )
-
-// releasedLevel is the feature level of the release bf44150.
-const releasedLevel core.Features = 4
 
 // releasedSchema is what the programs of a release know of a message; they stop at
 // a log entry that says more.
@@ -68,58 +64,57 @@ func strange(m protoreflect.Message) (fields []string) {
 	return fields
 }
 
-var needed = []*wire.Amount{{Name: "mem", Amount: 1 << 20}}
-
-// newSpecs has a task for each field of a spec that the last release does not know.
-func newSpecs() map[protoreflect.Name]*wire.Spec {
-	blob, id := &wire.Blob{Id: make([]byte, 32), Size: 1}, make([]byte, 16)
-	id[0] = 1
-	return map[protoreflect.Name]*wire.Spec{
-		"escaped":           {Escaped: true},
-		"files":             {Files: blob},
-		"input":             {Input: blob},
-		"place":             {Files: blob, Place: &wire.Place{To: "/etc/motd"}},
-		"after":             {After: [][]byte{id}},
-		"after_ended":       {AfterEnded: [][]byte{id}},
-		"at_nanos":          {AtNanos: 1 << 62},
-		"need":              {Need: needed},
-		"at_most":           {AtMost: []*wire.Amount{{Name: "db", Amount: 1}}},
-		"items":             {Array: 1, Items: blob},
-		"among":             {All: true, Among: []uint64{7}},
-		"turns":             {All: true, Turns: &wire.Turns{}},
-		"pool":              {Pool: "spot"},
-		"here":              {Here: true},
-		"umask":             {Umask: 2},
-		"grace_nanos":       {GraceNanos: 1},
-		"exec":              {Exec: true},
-		"urgent":            {Urgent: true},
-		"signal":            {Signal: "USR1"},
-		"environment":       {Environment: blob},
-		"user":              {User: "root"},
-		"closed":            {Closed: true},
-		"retry_delay_nanos": {RetryDelayNanos: 1},
-		"replicate":         {Replicate: true},
-		"repetition":        {Repetition: true},
+// loggedCommands returns the commands in the leader's log.
+func loggedCommands(t *testing.T, w *World) (commands []*wire.Command) {
+	t.Helper()
+	until(t, w, 10*time.Second, func() bool { return w.Leader() >= 0 })
+	log := w.Ask(w.Leader(), status.FollowLog{})
+	until(t, w, 10*time.Second, func() bool { return log.Done })
+	for _, r := range log.Replies {
+		commands = append(commands, r.(status.LogRecord).Commands...)
 	}
+	return commands
 }
 
-// unsaid are fields without which a task does the same: they are left out.
-var unsaid = map[protoreflect.Name]*wire.Spec{
-	"by": {By: "alice@web1"}, "rerun": {Rerun: true},
-	"admin": {Admin: true}, "groups": {Groups: []string{"ops"}}, "owners_only": {OwnersOnly: true},
-	"fetch":    {Fetch: &wire.FetchPlan{}},
-	"avoid":    {Avoid: []uint64{7}},
-	"required": {Required: []uint64{7}},
+// wantReadable fails if the log or the ledger has a field that a release does not know. A member of
+// that release would stop there.
+func wantReadable(t *testing.T, w *World, release string) {
+	t.Helper()
+	known := func(m proto.Message, data []byte) {
+		t.Helper()
+		old := dynamicpb.NewMessage(releasedSchema(t, release, m.ProtoReflect().Descriptor().Name()))
+		if err := proto.Unmarshal(data, old); err != nil {
+			t.Fatal(err)
+		}
+		if more := strange(old); len(more) > 0 {
+			t.Errorf("%s does not know all of %v", release, more)
+		}
+	}
+	all := &wire.Entry{Commands: loggedCommands(t, w)}
+	if len(all.Commands) < 10 {
+		t.Errorf("the log has only %d commands", len(all.Commands))
+	}
+	known(all, wire.Marshal(all))
+	known(&wire.Ledger{}, w.referee.ledger.Encode())
+}
 
-	"line_sizes":   {LineSizes: &wire.LineSizes{Common: 1}},
-	"line_weights": {LineWeights: []byte{1}},
-	"no_truncate":  {NoTruncate: true},
+// newSpecs has a task for each field of a spec that the last release does not know, and that is refused.
+var newSpecs = map[protoreflect.Name]*wire.Spec{}
+
+// unsaid has a task for each such field that is left out instead, because the task does the same without it.
+var unsaid = map[protoreflect.Name]*wire.Spec{
+	"line_sizes": {LineSizes: &wire.LineSizes{Common: 1}},
 }
 
 // While a member runs the last release, the cluster takes nothing that this one could not
 // apply: each wish is refused in words, or is carried out as that release does it. No member
 // ever stops for what it cannot read.
 func TestAClusterWithAReleasedMemberTakesOnlyWhatThatCanApply(t *testing.T) {
+	release := released.Last(t)
+	releasedLevel := core.Features(release.Level)
+	if releasedLevel == core.FeaturesNow {
+		t.Skip("SKIPPED: the log has gained nothing since the last release, so a mixed cluster is NOT tested in this run")
+	}
 	w := New(Options{Seed: 11, Nodes: 3})
 	t.Cleanup(w.Close)
 	for i := range w.hosts {
@@ -127,7 +122,6 @@ func TestAClusterWithAReleasedMemberTakesOnlyWhatThatCanApply(t *testing.T) {
 	}
 	w.Start(3)
 	reach(t, w, 10*time.Second, node.Condition{Kind: "members", N: 3}, node.Condition{Kind: "voters", N: 3})
-	w.Configure(0, &wire.Offer{Free: true, RunOnce: true, Reboots: true, Has: needed, Tasks: []*wire.Definition{{Name: "backup", Idempotent: true, Need: needed}}})
 	for i := range 2 {
 		upgrade(t, w, i, core.FeaturesNow)
 	}
@@ -136,24 +130,17 @@ func TestAClusterWithAReleasedMemberTakesOnlyWhatThatCanApply(t *testing.T) {
 		return v.Cluster == releasedLevel && strings.Join(v.Holding, ",") == "n3 (hb sim)"
 	})
 
-	specs, known := newSpecs(), releasedSchema(t, "bf44150", "Spec").Fields()
+	known := releasedSchema(t, release.Commit, "Spec").Fields()
 	for fields, i := (&wire.Spec{}).ProtoReflect().Descriptor().Fields(), 0; i < fields.Len(); i++ {
-		if name := fields.Get(i).Name(); known.ByName(name) == nil && specs[name] == nil && unsaid[name] == nil {
+		if name := fields.Get(i).Name(); known.ByName(name) == nil && newSpecs[name] == nil && unsaid[name] == nil {
 			t.Errorf("Spec.%s is newer than the last release: say here what it asks for", name)
 		}
 	}
 	requests := map[string]node.Request{
-		"a state machine":               replicas.Change{Command: &wire.ChangeStateMachine{Name: "a"}},
-		"a value":                       values.Set{Command: &wire.SetValue{Key: "a", Value: []byte("b")}},
-		"a schedule for some events":    scheduled(&wire.Schedule{Event: "agreed-down:overdue"}),
-		"a schedule for a value":        scheduled(&wire.Schedule{Event: "set:a"}),
-		"a schedule made good for long": scheduled(&wire.Schedule{Cron: "@daily", WithinNanos: int64(time.Hour)}),
-		"many schedules at once":        tasks.ChangeSchedule{Command: &wire.Command{Body: &wire.Command_ChangeSchedules{ChangeSchedules: &wire.ChangeSchedules{Drop: []string{"a"}}}}},
-		"a schedule of a group":         scheduled(&wire.Schedule{Cron: "@daily", Group: "g"}),
-		"a schedule with an origin":     scheduled(&wire.Schedule{Cron: "@daily", Origin: "n1"}),
+		"a schedule with an origin": scheduled(&wire.Schedule{Cron: "@daily", Origin: "n1"}),
 	}
-	for _, name := range slices.Sorted(maps.Keys(specs)) {
-		requests["a task with "+string(name)] = tasks.Submit{Task: w.mintTask(), Spec: runnable(specs[name])}
+	for _, name := range slices.Sorted(maps.Keys(newSpecs)) {
+		requests["a task with "+string(name)] = tasks.Submit{Task: w.mintTask(), Spec: runnable(newSpecs[name])}
 	}
 	for _, name := range slices.Sorted(maps.Keys(requests)) {
 		refusedAsUnknown(t, w, name, requests[name])
@@ -161,29 +148,11 @@ func TestAClusterWithAReleasedMemberTakesOnlyWhatThatCanApply(t *testing.T) {
 	for _, name := range slices.Sorted(maps.Keys(unsaid)) {
 		answer[tasks.Submitted](t, w, w.Ask(0, tasks.Submit{Task: w.mintTask(), Spec: runnable(unsaid[name])}))
 	}
-	short := w.Ask(1, locks.Hold{Name: "a", Session: [16]byte{1}, Lease: 3 * time.Second})
+	answer[tasks.Submitted](t, w, w.Ask(0, tasks.Submit{Task: w.mintTask(), Spec: runnable(nil), NameGiven: true}))
+	lock := w.Ask(1, locks.Hold{Name: "a", Session: [16]byte{1}, OwnersOnly: true})
 	pass(t, w, 5*time.Second)
-	w.leave(short)
-
-	command := releasedSchema(t, "bf44150", "Command")
-	log := w.Ask(0, status.FollowLog{})
-	until(t, w, 10*time.Second, func() bool { return log.Done })
-	looked := 0
-	for _, r := range log.Replies {
-		for _, c := range r.(status.LogRecord).Commands {
-			old := dynamicpb.NewMessage(command)
-			if err := proto.Unmarshal(wire.Marshal(c), old); err != nil {
-				t.Fatal(err)
-			}
-			if more := strange(old); len(more) > 0 || old.WhichOneof(command.Oneofs().ByName("body")) == nil {
-				t.Errorf("the last release stops at %v, which has more in %v", c, more)
-			}
-			looked++
-		}
-	}
-	if looked < 10 {
-		t.Errorf("the log has only %d commands", looked)
-	}
+	w.leave(lock)
+	wantReadable(t, w, release.Commit)
 }
 
 // runnable is a spec with a command.
@@ -196,7 +165,10 @@ func runnable(s *wire.Spec) *wire.Spec {
 }
 
 func scheduled(sc *wire.Schedule) node.Request {
-	sc.Name, sc.Overlap, sc.Spec = "s", "skip", runnable(nil)
+	sc.Name = "s"
+	sc.Overlap = "skip"
+	sc.CatchUp = "skip"
+	sc.Spec = runnable(nil)
 	return tasks.ChangeSchedule{Command: &wire.Command{Body: &wire.Command_SetSchedule{SetSchedule: &wire.SetSchedule{Schedule: sc}}}}
 }
 

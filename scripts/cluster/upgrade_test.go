@@ -3,13 +3,16 @@ package cluster
 import (
 	"cmp"
 	"flag"
+	"fmt"
 	"os/exec"
 	"strconv"
 	"strings"
 	"sync"
 	"syscall"
 	"testing"
+	"time"
 
+	"hb/core"
 	"hb/core/wire/released"
 )
 
@@ -51,8 +54,8 @@ func (a *acknowledged) ask(n *node) {
 	a.client = n
 }
 
-// upgradeFrom is the older commit; scripts/soak upgrade takes any.
-var upgradeFrom = flag.String("upgrade-from", "", "the commit that TestARollingUpgradeUnderLoadLosesNothing begins with; default: the last release")
+// upgradeFrom is the older commit; scripts/soak upgrade takes any from the last release on.
+var upgradeFrom = flag.String("upgrade-from", "", "the commit that TestARollingUpgradeUnderLoadLosesNothing begins with (default: the last release), and TestAFullStop... (default: hb 0.6)")
 
 // older builds hb as it was at a commit. With -trimpath, Go's cache serves the next run, which has another directory.
 func older(t *testing.T, commit string) string {
@@ -116,4 +119,137 @@ func TestARollingUpgradeUnderLoadLosesNothing(t *testing.T) {
 		}
 	}
 	t.Logf("%d notes and %d tasks acknowledged during five upgrades, all there on all five nodes", len(load.notes), len(load.tasks))
+}
+
+// The commits of hb 0.6, which is too old for this tree, and of hb 0.12, which works with both.
+const ancientCommit, bridgeCommit = "ab88b79f", "1396629a"
+
+const oldNote = "written before the upgrade"
+
+// startOlder starts a cluster with the hb of a commit, and appends oldNote.
+func startOlder(t *testing.T, commit string, count int) *cluster {
+	t.Helper()
+	old := older(t, commit)
+	c := loopback(t, count)
+	for _, n := range c.nodes {
+		n.Program = old
+	}
+	c.startAll()
+	c.must(c.nodes[0], "wait", "members="+strconv.Itoa(count), "voters=3", "--timeout", "120s")
+	c.must(c.nodes[0], "log", "append", oldNote)
+	return c
+}
+
+// reinstall restarts a node with another program; "" is this tree's. The node must not have exited.
+func (c *cluster) reinstall(n *node, program string) {
+	c.t.Helper()
+	if err := n.Cmd.Process.Signal(syscall.SIGTERM); err != nil {
+		c.t.Fatalf("%s has exited, want it to run:\n%s", n.Name, n.Log)
+	}
+	if err := n.Wait(); err != nil {
+		c.t.Fatalf("%s ended with %v:\n%s", n.Name, err, n.Log)
+	}
+	n.Cmd = nil
+	n.Program = program
+	c.start(n)
+}
+
+// awaitOutput repeats a command until it prints a text, and returns all that it has printed then.
+func (c *cluster) awaitOutput(n *node, want string, args ...string) string {
+	c.t.Helper()
+	for deadline := time.Now().Add(time.Minute); ; <-time.After(200 * time.Millisecond) {
+		r := c.hb(n, args...)
+		if strings.Contains(r.out+r.err, want) {
+			return r.out + r.err
+		}
+		if time.Now().After(deadline) {
+			c.t.Fatalf("hb %v on %s: got %s%s, want %q\n%s", args, n.Name, r.out, r.err, want, n.Log)
+		}
+	}
+}
+
+func TestAFullStopUpgradesOldDataAlthoughAVoterIsGone(t *testing.T) {
+	skipIfShort(t)
+	t.Parallel()
+	c := startOlder(t, cmp.Or(*upgradeFrom, ancientCommit), 3)
+	for _, n := range c.nodes {
+		c.kill(n)
+	}
+	for _, n := range c.nodes[1:] {
+		n.Program = ""
+		c.start(n)
+	}
+	n := c.nodes[1]
+	c.must(n, "wait", "ready", "quorum", "--timeout", "120s")
+	c.must(n, "run", "--timeout", "120s", "--retries", "1", "--retry-delay", "1s", "--", "true")
+	c.awaitOutput(n, fmt.Sprintf(`"cluster":%d`, core.FeaturesNow.Oldest()), "status", "--json")
+	c.awaitOutput(n, oldNote, "log")
+}
+
+func TestAnUpgradeThatSkipsReleasesByMistakeLosesNothing(t *testing.T) {
+	skipIfShort(t)
+	t.Parallel()
+	c := startOlder(t, ancientCommit, 3)
+	first, second, third := c.nodes[0], c.nodes[1], c.nodes[2]
+	wantDiagnosis := func() {
+		t.Helper()
+		for _, command := range []string{"status", "members", "check"} {
+			said := c.awaitOutput(first, "too old", command)
+			if strings.Contains(said, "firewall") || strings.Contains(said, "one after the other") {
+				t.Errorf("hb %s: got %s, want only the version blamed", command, said)
+			}
+		}
+	}
+	c.reinstall(first, "")
+	wantDiagnosis()
+	c.must(second, "wait", "quorum", "--timeout", "60s")
+	c.must(second, "set", "x", "meanwhile")
+
+	c.reinstall(second, "")
+	c.must(second, "wait", "ready", "quorum", "--timeout", "120s")
+	c.must(second, "run", "--timeout", "120s", "--retries", "1", "--retry-delay", "1s", "--", "true")
+	wantDiagnosis()
+
+	c.reinstall(third, "")
+	for _, n := range c.nodes {
+		c.must(n, "wait", "ready", "members=3", "--timeout", "120s")
+		c.awaitOutput(n, "meanwhile", "get", "x")
+	}
+}
+
+func TestARollingUpgradeGoesOnWhileADeadMemberHoldsTheLevelBack(t *testing.T) {
+	skipIfShort(t)
+	t.Parallel()
+	bridge := older(t, bridgeCommit)
+	c := startOlder(t, ancientCommit, 5)
+	living, dead := c.nodes[:4], c.nodes[4]
+	c.kill(dead)
+	upgrade := func(n *node, program string) {
+		t.Helper()
+		c.reinstall(n, program)
+		for _, each := range living {
+			c.must(each, "wait", "ready", "quorum", "--timeout", "120s")
+		}
+		c.awaitOutput(n, dead.Name, "members", "--status", "dead", "-o", "plain")
+	}
+	for _, n := range living {
+		upgrade(n, bridge)
+	}
+	c.awaitOutput(living[0], `"cluster":9`, "status", "--json")
+	for i, n := range living {
+		if i == len(living)-1 { // a voter is among the others, so hb 0.12 has to follow the raise
+			c.awaitOutput(n, `"cluster":15`, "status", "--json")
+		}
+		upgrade(n, "")
+		for _, each := range living {
+			c.must(each, "set", "y", n.Name)
+			c.must(each, "run", "--timeout", "120s", "--", "true")
+		}
+	}
+	c.must(living[0], "run", "--timeout", "120s", "--retries", "1", "--retry-delay", "1s", "--", "true")
+
+	dead.Program = ""
+	c.start(dead)
+	c.must(dead, "wait", "ready", "members=5", "--timeout", "120s")
+	c.awaitOutput(dead, oldNote, "log")
 }

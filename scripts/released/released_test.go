@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"hb/core"
 	"hb/scripts/fakeclock"
 )
 
@@ -143,6 +144,26 @@ var newDefaults = strings.NewReplacer(
 	`owners_only = false`, `owners_only = true`,
 )
 
+var clusterLevel = regexp.MustCompile(`("features":\{"cluster":)\d+`)
+
+// newRules has, by release, what today's rules make of the calls of play and of the hour that has passed.
+var newRules = map[string][2]string{
+	// A command names its user from hb 0.2 on.
+	"bf44150": {"reason     cancelled by voter\n", "reason     cancelled by root@voter\n"},
+	// The missed runs of gone-1 and gone-2 are failures from hb 0.4 on.
+	"3efe48be": {`"name":"failed","value":0`, `"name":"failed","value":2`},
+	"091869e0": {`"name":"failed","value":0`, `"name":"failed","value":2`},
+}
+
+// withRaisedLevel gives the recorded answers of a release the feature level to which this hb raises
+// old data, and its effects. The member that stays down keeps the level from rising further.
+func withRaisedLevel(release, text string) string {
+	if rule, ok := newRules[filepath.Base(release)]; ok {
+		text = strings.ReplaceAll(text, rule[0], rule[1])
+	}
+	return clusterLevel.ReplaceAllString(text, fmt.Sprintf("${1}%d", core.FeaturesNow.Oldest()))
+}
+
 func compareAnswers(t *testing.T, release string, text []byte) {
 	t.Helper()
 	var then [2][]answer
@@ -151,7 +172,7 @@ func compareAnswers(t *testing.T, release string, text []byte) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		then[i] = answers(t, []byte(newDefaults.Replace(string(text))))
+		then[i] = answers(t, []byte(withRaisedLevel(release, newDefaults.Replace(string(text)))))
 	}
 	now := answers(t, text)
 	if len(then[0]) < 90 || len(then[1]) != len(then[0]) || len(now) != len(then[0]) {
