@@ -6,7 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"hb/core"
 	"hb/core/links/clocks"
 )
 
@@ -66,7 +65,7 @@ func (b *clockBook) see(w *World, wall int64) error {
 		at := time.Duration(wall) - off - epoch
 		return -clockSlack <= at && at <= w.now+clockSlack
 	}
-	if datedBy(0) || slices.ContainsFunc(w.hosts, func(h *host) bool { return h.features != 0 && h.features < core.FeaturesRewind }) {
+	if datedBy(0) {
 		return nil
 	}
 	for _, c := range b.wrong {

@@ -86,9 +86,6 @@ func (c *combiner) request() node.Request {
 		return tasks.ChangeSchedule{Command: &wire.Command{Admin: ledger.Closed(set.Schedule.Spec), Body: &wire.Command_SetSchedule{SetSchedule: set}}}
 	}
 	spec := g.Spec()
-	if spec.Turns != nil && c.w.referee.ledger.Features() < core.FeaturesNoStranding {
-		spec.MaxFailures = 0 // the released levels leave a rolling run open after a failure that it tolerates
-	}
 	fitAnyLeader(spec, g.Need)
 	if spec.OwnersOnly && spec.Key != "" { // such a key is its owner's alone, but the referee has one name space
 		spec.Key += " of " + spec.By

@@ -3,12 +3,10 @@ package sim
 import (
 	"fmt"
 	"math/rand/v2"
-	"slices"
 	"time"
 
 	"hb/core"
 	"hb/core/node"
-	"hb/core/node/cluster"
 	"hb/core/node/lifecycle"
 	"hb/core/node/status"
 	"hb/core/node/tasks"
@@ -261,7 +259,7 @@ func (c *crowd) settled(call *Call) bool {
 		c.counted.refused++
 		switch fault.Code {
 		case core.CodeNoQuorum, core.CodeBusy, core.CodeTimeout:
-			return c.giveUp(call) || c.needsUpgrade(fault)
+			return c.giveUp(call)
 		case core.CodeDenied:
 			if refusedForNow(call.Body, fault) {
 				return false
@@ -281,13 +279,6 @@ func (c *crowd) settled(call *Call) bool {
 		c.values.learn(a)
 	}
 	return true
-}
-
-// needsUpgrade reports whether a request was refused because a member runs hb 0.1, which lacks
-// some of the options that clients draw.
-func (c *crowd) needsUpgrade(fault *core.Fault) bool {
-	tooOld := func(h *host) bool { return h.features != 0 && h.features < core.FeaturesNeeds }
-	return slices.ContainsFunc(c.w.hosts, tooOld) && fault.Hint == cluster.Unsupported("").Hint
 }
 
 // giveUp says whether a request may stay unanswered: a client of a submit never

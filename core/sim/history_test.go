@@ -33,16 +33,12 @@ func shown(v *Watcher) string {
 // third voter, and a member that followed it, have committed what that leader never had.
 func TestMembersWithAnotherHistoryStop(t *testing.T) {
 	for _, c := range []struct {
-		level       core.Features
 		elections   int // in the lost history: with one, both histories have entries of one term
 		lost, later int // values that are set in each history
-	}{{5, 0, 9, 20}, {5, 0, 20, 1}, {0, 0, 9, 20}, {0, 0, 20, 1}, {0, 1, 9, 30}} {
+	}{{0, 9, 20}, {0, 20, 1}, {1, 9, 30}} {
 		t.Run(fmt.Sprint(c), func(t *testing.T) {
 			w := New(Options{Seed: 921, Nodes: 4, Voters: 3})
 			t.Cleanup(w.Close)
-			for i := range w.hosts {
-				w.Install(i, c.level)
-			}
 			w.Start(4)
 			reach(t, w, 20*time.Second, node.Condition{Kind: "members", N: 4}, node.Condition{Kind: "voters", N: 3})
 			a, member := w.Leader(), nonvoter(t, w, w.Leader())
@@ -80,18 +76,11 @@ func TestMembersWithAnotherHistoryStop(t *testing.T) {
 			}
 			w.Heal()
 
-			diverged := []int{a, member}
-			if c.level != 0 {
-				diverged = diverged[:1] // without digests only a voter can tell
-			}
-			for _, i := range diverged {
+			for _, i := range []int{a, member} {
 				until(t, w, 30*time.Second, func() bool { return !w.hosts[i].up() })
 				if f := w.Fault(i); !strings.Contains(f.Message, "differs from that of the leader") || !strings.Contains(f.Hint, "--rejoin") {
 					t.Errorf("n%d stopped with %v", i+1, f)
 				}
-			}
-			if c.level != 0 {
-				w.Kill(member)
 			}
 			if err := w.Rejoin(a); err != nil {
 				t.Fatal(err)

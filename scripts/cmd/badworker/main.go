@@ -19,6 +19,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"hb/core"
 	"hb/core/daemon/identity"
 	"hb/core/enroll"
 	"hb/core/files/blobs"
@@ -99,7 +100,7 @@ func (w *worker) dial(ctx context.Context, kind byte) (stream.Guest, error) {
 }
 
 func (w *worker) hello() []byte {
-	h := &wire.WorkerHello{Revision: 1, Load: &wire.WorkerLoad{Slots: 1, Strength: 1}, Profile: &wire.WorkerProfile{Offer: &wire.Offer{Free: true}}}
+	h := &wire.WorkerHello{Revision: 1, Load: &wire.WorkerLoad{Slots: 1, Strength: 1}, Profile: &wire.WorkerProfile{Features: uint32(core.FeaturesNow), Offer: &wire.Offer{Free: true}}}
 	e := &wire.Envelope{Instance: 1, Mark: 1, Epoch: w.epoch.Load(), Body: &wire.Envelope_WorkerHello{WorkerHello: h}}
 	return stream.AppendFrame(nil, wire.EncodeEnvelope(e))
 }

@@ -108,7 +108,7 @@ var otherPromises = map[string]map[string][]string{
 		"When hb uses root's rights":  {"a user's hard link"},
 		"An upload tells":             {"a delta copies from another user"},
 		"A free slot goes":            {"a user's list goes before", "a user's wide task", "a user with more slots"},
-		"If several machines":         {"link: a clone", "link: the next leader forgets", "link: clones of hb 0.6", "link: a restart is taken"},
+		"If several machines":         {"link: a clone", "link: the next leader forgets", "link: a restart is taken"},
 		"A pool cannot take":          {"link: one pool keeps", "link: all pools share", "link: a flood of frames", "link: a join waits", "link: a delayed read"},
 		"A member that was forgotten": {"link: a forgotten leader", "link: one forgotten voter"},
 		"A pool of workers cannot":    {"pool: it takes the whole queue", "pool: its events count", "pool: it takes the places", "pool: its rolling run", "pool: it holds the only"},

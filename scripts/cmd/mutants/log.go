@@ -12,7 +12,7 @@ var logRules = []bug{
 	}}}, "TestDrills"},
 	{mutant{"without rounds of notices", []change{{
 		"core/node/notice.go",
-		"return n.ledger.Features()", "return false && n.ledger.Features()",
+		"return n.membership.Table().Living() >=", "return false && n.membership.Table().Living() >=",
 	}}}, "TestLargeClusterPullsInRounds"},
 	{mutant{"without early campaigns", []change{{
 		"core/consensus/replog/election.go",
