@@ -113,4 +113,4 @@ func (p *Plan) Repairs() []string {
 
 // wordsPause explains the pause in which a plan with a Loss leaves the cluster.
 const wordsPause = "Paused: no task starts and no schedule fires, not even for an event, until hb resume --cluster. " +
-	"Remove the cause first, for example with hb schedule remove or hb task cancel. All members need hb 0.7 or later."
+	"Remove the cause first, for example with hb schedule remove or hb task cancel."

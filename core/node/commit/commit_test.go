@@ -167,10 +167,12 @@ func TestAReadWithoutAQuorumFailsLaterOnASlowNetwork(t *testing.T) {
 
 func TestTheLeaderIgnoresCopiesOfAPendingProposal(t *testing.T) {
 	c := parttest.New(3, nil)
+	serial := uint64(0)
 	send := func() {
 		remote := set("a")
 		remote.Proposer, remote.Id = 3, 7
-		c.Commit.HandlePropose(3, &wire.Propose{Id: 7, Command: remote})
+		serial++
+		c.Commit.HandlePropose(3, &wire.Propose{Id: 7, Command: remote, Serial: serial, Repeat: serial > 2, Term: c.View.Log().Term(), Stamp: int64(c.View.Now())})
 	}
 	c.DiskBusy = true
 	send()
@@ -182,8 +184,8 @@ func TestTheLeaderIgnoresCopiesOfAPendingProposal(t *testing.T) {
 	}
 	send() // the answer may have been lost
 	c.Settle()
-	if len(c.Committed) != 2 {
-		t.Errorf("a copy that came after the answer was ignored")
+	if answers := parttest.Sent[*wire.Envelope_Proposed](c); len(answers) != 2 {
+		t.Errorf("got the answers %v, want another for the copy that came after the first", answers)
 	}
 }
 
