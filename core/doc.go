@@ -51,7 +51,7 @@
 //  3. daemon/access asks the kernel who calls, because a request could claim anything.
 //  4. control checks the caller's right, and turns the JSON into a wire.Spec that names the submitter.
 //  5. daemon passes the request to its loop, the only goroutine that may touch the node.
-//  6. node/tasks refuses what no member may run, or what an older member would misread.
+//  6. node/tasks refuses what no member may run, or what a member of the last release would misread.
 //  7. node/commit sends it to the leader, also to the next one, and waits for the verdict.
 //
 // On the leader, and then on every member:

@@ -28,7 +28,7 @@ type Condition = status.Condition
 // asked answers a local request, now or later.
 func (n *Node) asked(ev Asked) {
 	n.clients.Open(ev.ID, ev.User)
-	if n.dependsOnLevel(ev.Body) && n.levelPending() {
+	if n.awaitsLevel(ev.Body) {
 		n.clients.Wait(&awaitingLevel{Pending: requests.Pending{ID: ev.ID}, n: n, request: ev, limit: n.view.Deadline(commit.ProposeLimit)})
 		return
 	}

@@ -120,6 +120,9 @@ func (n *Node) engineSaid(from core.NodeID, m *raftpb.Message) {
 	if owner, ok := n.nodeOf(core.RaftID(m.GetFrom())); !ok || owner != from || !n.has(from, engineRight(m.GetType())) {
 		return
 	}
+	if n.view.Shuns(from) { // its heartbeats come as datagrams, and answers to them would keep it in office
+		return
+	}
 	n.replogStep(replog.Received{Msg: m})
 }
 

@@ -56,6 +56,8 @@ func (h commitHost) WithGrants(commands []*wire.Command) []*wire.Command {
 	return h.n.work.WithGrants(commands)
 }
 
+func (h commitHost) Raise() []*wire.Command { return raiseToOldest(h.n.view) }
+
 func (h commitHost) Dropped(commands []*wire.Command) {
 	for _, c := range commands {
 		delete(h.n.voters.losing, core.NodeID(c.GetForget().GetNode()))

@@ -200,6 +200,7 @@ func (n *Node) settle() {
 	n.status.Advance()
 	n.tellPeers() // after fitness, whose verdicts it passes on
 	n.agree()
+	n.askForLead()
 	n.workers.Advance()
 	n.work.AdvanceOffer()
 	n.paths.AdvanceWatches()

@@ -44,6 +44,9 @@ type Host interface {
 	// WithGrants returns the commands of an entry, each submit followed by its grant if
 	// the task can start at once.
 	WithGrants([]*wire.Command) []*wire.Command
+	// Raise returns the commands of an entry that lifts the ledger to the oldest level that
+	// this program supports.
+	Raise() []*wire.Command
 	// Dropped reports commands that the log did not take.
 	Dropped([]*wire.Command)
 	// SeeksRelay reports whether this node has just lost its link to a living leader,
@@ -65,7 +68,8 @@ type Pipeline struct {
 	proposals    proposals
 	batch        batch
 	pending      pending
-	offers       []offer // that are not applied yet, oldest first
+	offers       []offer      // that are not applied yet, oldest first
+	raiseAgain   core.Instant // when offerRaise may repeat its entry
 	serials      serials
 	held         held
 	results      results
@@ -120,6 +124,7 @@ func (p *Pipeline) Deposed() {
 	p.withdrawVerdicts()
 	p.returnBatch()
 	p.offers = nil
+	p.raiseAgain = 0
 	clear(p.serials)
 	p.held = held{limit: p.held.limit}
 	clear(p.reads.remote)

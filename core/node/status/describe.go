@@ -63,6 +63,9 @@ func (p *Part) commandText(c *wire.Command) string {
 	case *wire.Command_SetVote:
 		return fmt.Sprintf("voters: %s is %s", p.view.Name(core.NodeID(b.SetVote.Node)), directory.Vote(b.SetVote.Vote))
 	case *wire.Command_RaiseFeatures:
+		if b.RaiseFeatures.Force {
+			return fmt.Sprintf("features: level %d, which older members must be upgraded to follow", b.RaiseFeatures.To)
+		}
 		return fmt.Sprintf("features: every member has level %d", b.RaiseFeatures.To)
 	case *wire.Command_Offer:
 		return p.view.Name(core.NodeID(b.Offer.Node)) + " runs " + OfferText(b.Offer)

@@ -9,6 +9,7 @@ import (
 	"hb/core"
 	"hb/core/node/cluster"
 	"hb/core/node/commit"
+	"hb/core/text/hostlist"
 	"hb/core/wire"
 )
 
@@ -70,6 +71,9 @@ const leaderLostAfter = 3 * time.Second
 // majority of the voters is dead.
 func (p *Part) leader() cluster.Leader {
 	leader := p.view.Leader()
+	if p.view.Shuns(leader.ID) {
+		return cluster.Leader{}
+	}
 	if p.view.Votes() {
 		return leader
 	}
@@ -111,8 +115,11 @@ const recoverHint = "stop a surviving node, and read what hb recover --dry-run s
 // are empty if there is a leader, or if nothing is known to prevent an election.
 func (p *Part) noLeaderReason() (why, hint string) {
 	voters := p.view.Log().Voters()
-	if !p.view.Self().Joined || p.leader().ID != 0 || len(voters) == 0 {
+	if !p.view.Self().Joined || p.leader().ID != 0 {
 		return "", ""
+	}
+	if why, hint = p.tooOldReason(); why != "" || len(voters) == 0 {
+		return why, hint
 	}
 	if _, why, hint = p.host.Certificate(); why != "" {
 		return why, hint
@@ -141,6 +148,16 @@ func (p *Part) noLeaderReason() (why, hint string) {
 			fmt.Sprintf("start %s, and no data is lost, but no job starts until then; if it is gone for good, %s", p.namesOf(unresponsive), recoverHint)
 	}
 	return "", ""
+}
+
+// tooOldReason is noLeaderReason for a node that shuns a running voter, or the leader.
+func (p *Part) tooOldReason() (why, hint string) {
+	runsShunned := func(id core.NodeID) bool { return p.view.Shuns(id) && p.view.Status(id) == core.Alive }
+	if !slices.ContainsFunc(p.view.Voters(), runsShunned) && !runsShunned(p.view.Leader().ID) {
+		return "", ""
+	}
+	return "hb is too old on " + hostlist.Some(p.view.TooOldMembers()) + " to work with this node",
+		"install hb " + p.view.Self().Version + " there, too, and no data is lost"
 }
 
 // unresponsive returns those of ids that do not answer, except the voters in void, which

@@ -113,6 +113,7 @@ func (host) LeaderOnly(*wire.Command) bool                       { return false 
 func (host) WithGrants(commands []*wire.Command) []*wire.Command { return commands }
 func (host) Dropped([]*wire.Command)                             {}
 func (h host) Diverged(core.NodeID, uint64)                      { h.c.Lines = append(h.c.Lines, "diverged") }
+func (host) Raise() []*wire.Command                              { return nil }
 func (host) SeeksRelay() bool                                    { return false }
 func (host) NoQuorum() *core.Fault                               { return core.Faultf(core.CodeNoQuorum, "no quorum") }
 
