@@ -133,7 +133,7 @@ func TestManLimitsHasEveryExportedLimit(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// These apply only while a member runs hb 0.2, so the changelog has them.
+	// These apply only to the logs that hb 0.2 has stored.
 	obsolete := map[string]bool{"ledger.KeepRecords": true, "ledger.KeepBytes": true}
 	c, limit := constants{}, regexp.MustCompile(`^(Max|Keep)[A-Z]`)
 	for _, pkg := range []string{"api", "blobs", "events", "history", "items", "ledger", "authority", "directory", "locktable", "valuetable"} {

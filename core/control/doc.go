@@ -1,6 +1,5 @@
 // Package control serves the local API of a node: HTTP/1.1 with JSON on a Unix socket.
-// The types are in hb/core/api and the client is hb/core/client; aliases.go keeps their
-// former names.
+// The types are in hb/core/api and the client is hb/core/client.
 //
 // A handler turns an HTTP request into one or more node.Requests, hands them to the
 // Backend (the driver that owns the node) and turns the replies into JSON. It decides

@@ -58,7 +58,7 @@ func (j *judge) leader() {
 		return
 	case s.Role == api.RoleWorker:
 		p = j.add("no-quorum", "", "%s", text(s.Plight)).because("without a leader a worker gets no tasks")
-	case j.onlyCutOff():
+	case j.onlyCutOff() && !slices.ContainsFunc(j.Members, isTooOld):
 		j.add("no-quorum", "", "no leader: %s has no TCP connection to enough voters, although they are alive", s.Name).
 			because("a firewall or a route probably drops its packets; the other members may be fine").fix("find out where, on %s: hb doctor", s.Name)
 		j.explained[s.ID], j.explained["links "+s.ID] = true, true
@@ -132,6 +132,7 @@ func (j *judge) members() {
 	var otherVersions []string
 	for i := range j.Members {
 		m := &j.Members[i]
+		j.tooOld(m)
 		j.cut(m)
 		j.absence(m)
 		j.explained["absent "+m.ID] = m.Status == "dead" || m.Status == "unreachable"
@@ -146,13 +147,31 @@ func (j *judge) members() {
 		if m.DefinitionsRefused && !m.Self {
 			j.add("definitions-refused", m.Name, "%s defines more tasks than the cluster accepts", m.Name)
 		}
-		if m.Version != nil && *m.Version != j.Status.Version {
+		if m.Version != nil && *m.Version != j.Status.Version && !m.TooOld {
 			otherVersions = append(otherVersions, fmt.Sprintf("%s (hb %s)", m.Name, *m.Version))
 		}
 	}
 	if len(otherVersions) > 0 {
 		j.add("versions", "", "this node runs hb %s, unlike %s", j.Status.Version, hostlist.Some(otherVersions))
 	}
+}
+
+// isTooOld reports whether a member runs, and stays out because of its version.
+func isTooOld(m api.Member) bool { return m.TooOld && m.Status == "alive" }
+
+// tooOld reports such a member. That explains its other problems.
+func (j *judge) tooOld(m *api.Member) {
+	if isTooOld(*m) {
+		j.addTooOld(m)
+		j.explained[m.ID] = true
+		j.explained["links "+m.ID] = true
+	}
+}
+
+func (j *judge) addTooOld(m *api.Member) {
+	j.add("too-old", m.Name, "%s has hb %s, which is too old to work with hb %s", m.Name, text(m.Version), j.Status.Version).
+		because("only a release and the next work together, so it gets no tasks").
+		fix("install hb %s on %s", j.Status.Version, m.Name)
 }
 
 // fixDead adds the remedies for a dead member. A machine that returns without its data joins as
@@ -172,6 +191,9 @@ func (j *judge) fixDead(p *problem, m *api.Member) {
 	if replaced && quorum && !m.Ephemeral {
 		p.fix("another member named %s runs; if it replaces this one: hb forget %s", m.Name, ref)
 		return
+	}
+	if m.TooOld {
+		p.fix("install hb %s on %s, because hb %s is too old", j.Status.Version, m.Name, text(m.Version))
 	}
 	p.fix("%s", j.start(m.Name)).fix("if that fails, on %s: hb doctor", m.Name)
 	switch {
@@ -205,6 +227,9 @@ func (j *judge) absence(m *api.Member) {
 		p := j.about(m, "member-dead", "dead: %s", m.Name).because("%s; %s", cmp.Or(blame, "it stopped answering"), j.margin(m))
 		p.Since = down.Since
 		j.fixDead(p, m)
+		if m.TooOld && m.Role == api.RoleWorker { // the leader refuses it, so it counts as dead even if it runs
+			j.addTooOld(m)
+		}
 	case m.Status == "unreachable":
 		j.about(m, "member-unreachable", "unreachable: %s", m.Name).because("%s", blame)
 	case m.Status == "alive" && text(m.Agreed) != "up" && slices.ContainsFunc(j.Members, func(o api.Member) bool {
@@ -299,11 +324,19 @@ func (j *judge) margin(m *api.Member) string {
 func (j *judge) brokenTo(id string) (peers []api.Named, udpOnly bool) {
 	udpOnly = true
 	for _, l := range j.Status.Links {
-		if i := slices.IndexFunc(l.Between, func(n api.Named) bool { return text(n.ID) == id }); i >= 0 {
+		if i := slices.IndexFunc(l.Between, func(n api.Named) bool { return text(n.ID) == id }); i >= 0 && !j.endsAtTooOld(l) {
 			peers, udpOnly = append(peers, l.Between[len(l.Between)-1-i]), udpOnly && l.UDPOnly
 		}
 	}
 	return peers, udpOnly
+}
+
+// endsAtTooOld reports whether a link only seems broken, because the hb at one end may be too old to
+// answer its probes.
+func (j *judge) endsAtTooOld(l api.BrokenLink) bool {
+	return slices.ContainsFunc(j.Members, func(m api.Member) bool {
+		return isTooOld(m) && slices.ContainsFunc(l.Between, func(end api.Named) bool { return text(end.ID) == m.ID })
+	})
 }
 
 // isCut reports whether a member, and not its peers, is to blame for its broken links: it counts

@@ -235,6 +235,17 @@ var incidents = []struct {
 	{"", "a member not met yet", func(f *Facts) { f.Members[2].Status, f.Status.Uptime = "suspect", 5 }},
 	{"stress", "950", func(f *Facts) { f.Members[0].Stress = new(950) }},
 	{"member-stress", "b is", func(f *Facts) { f.Members[1].Stress = new(950) }},
+	{"too-old", "install hb", func(f *Facts) {
+		f.down(2, "alive", "unreachable")
+		f.Members[2].Version = new("0.1")
+		f.Members[2].TooOld = true
+		f.breakLinks(false, "ac", "bc")
+	}},
+	{"member-dead", "hb 0.1 is too old", func(f *Facts) {
+		f.down(2, "dead", "crash")
+		f.Members[2].Version = new("0.1")
+		f.Members[2].TooOld = true
+	}},
 	{"versions", "b (hb 0.1)", func(f *Facts) { f.Members[1].Version = new("0.1") }},
 	{"schedule-days", "* *", func(f *Facts) { f.Schedules = []api.Schedule{{Cron: new("* *")}} }},
 }
@@ -296,5 +307,14 @@ func TestTheWarningAboutAnOnlyCopyOutlastsItsMachine(t *testing.T) {
 	f.Members = append(f.Members, api.Member{Name: "w", Status: "left", Uncopied: &api.Uncopied{Tasks: 1, Last: f.Now}})
 	if got := Judge(f).Problems; len(got) == 0 || got[0].Code != "results-not-copied" || got[0].Severity != api.Warning {
 		t.Errorf("got %v, want the warning results-not-copied", got)
+	}
+}
+
+func TestADeadWorkerMayOnlyBeTooOld(t *testing.T) {
+	f := healthy()
+	f.addEphemeralWorker("crash")
+	f.Members[3].TooOld = true
+	if got := Judge(f).Problems; len(got) != 2 || got[0].Code != "member-dead" || got[1].Code != "too-old" {
+		t.Errorf("got %v, want member-dead and too-old", got)
 	}
 }

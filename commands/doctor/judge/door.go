@@ -138,7 +138,7 @@ func (f *Facts) door(d Door) Finding {
 	finding := f.heard(d)
 	if f.Worker && !d.Named && !d.Seed && d.TCP != "open" && slices.ContainsFunc(f.Doors, func(d Door) bool { return d.Seen != nil && !d.Seen.Foreign }) {
 		finding.Severity = Note
-		return finding.because("a worker needs no direct connection: it goes through another member, if that runs hb 0.7")
+		return finding.because("a worker needs no direct connection: it goes through another member")
 	}
 	if d.Seed && finding.Severity != OK && d.Seen == nil && !f.cut() && f.called(d.Addr) == d.Addr {
 		// The others answer, and none of them has this address.

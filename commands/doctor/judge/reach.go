@@ -22,7 +22,7 @@ func (f *Facts) reach() (found []Finding) {
 		p, probed := f.Node.Probes[m.ID]
 		faults := f.linkFaults(m, p)
 		switch {
-		case m.Self || m.Status == "left" || f.explained(m, sharers):
+		case m.Self || m.Status == "left" || m.TooOld || f.explained(m, sharers):
 			continue
 		case len(faults) > 0:
 			found, names = append(found, faults...), append(names, slices.Repeat([]string{m.Name}, len(faults))...)

@@ -97,14 +97,12 @@ func TestTheStateOfANodeIsOneOfNagios(t *testing.T) {
 			v.Schedules = []api.Schedule{{Name: "backup", Task: new("t1"), Ended: &api.ScheduleEnd{Task: "t1", Status: "failed"}}}
 		}},
 		{"HB WARNING - schedule backup is skipped; ", func(v *node) {
-			v.Schedules = []api.Schedule{{Name: "backup", Skipped: 3, Task: new("t2"), Ended: &api.ScheduleEnd{Task: "t1", Status: "succeeded"}}}
+			v.Schedules = []api.Schedule{{Name: "backup", Skipped: 3, SkippedSince: 3, Task: new("t2"), Ended: &api.ScheduleEnd{Task: "t1", Status: "succeeded"}}}
 		}},
 		{"HB OK - ", func(v *node) { // it was skipped long ago, not for this task
-			v.Status.Features.Cluster = int(core.FeaturesJobState)
 			v.Schedules = []api.Schedule{{Name: "backup", Skipped: 3, Task: new("t2")}}
 		}},
 		{"HB WARNING - schedule backup is skipped; ", func(v *node) {
-			v.Status.Features.Cluster = int(core.FeaturesJobState)
 			v.Schedules = []api.Schedule{{Name: "backup", Skipped: 3, SkippedSince: 1, Task: new("t2")}}
 		}},
 		{"HB WARNING - schedule backup is overdue; ", func(v *node) {
