@@ -12,11 +12,11 @@ import (
 )
 
 // jammed returns a desk whose only slot is taken.
-func jammed(t *testing.T, level core.Features) *desk {
+func jammed(t *testing.T) *desk {
 	d := newDesk(t)
 	member := up(1, 1)
-	member.GetMemberUp().Rows[0].Features = uint32(level)
-	d.apply(member, &wire.Command{Body: &wire.Command_RaiseFeatures{RaiseFeatures: &wire.RaiseFeatures{To: uint32(level)}}})
+	member.GetMemberUp().Rows[0].Features = uint32(core.FeaturesNow)
+	d.apply(member, &wire.Command{Body: &wire.Command_RaiseFeatures{RaiseFeatures: &wire.RaiseFeatures{To: uint32(core.FeaturesNow)}}})
 	d.hear(1, 1, 0)
 	d.submit(1, job())
 	d.settle()
@@ -48,7 +48,7 @@ func (d *desk) inReserve() (tasks []*wire.Task, users map[string]int) {
 }
 
 func TestUsersShareTheReserve(t *testing.T) {
-	d := jammed(t, core.FeaturesAlarms)
+	d := jammed(t)
 	d.raiseAlarms("dave", "next", "succeeded:x", 1) // no alarm
 	for i := range 3 {
 		d.raiseAlarms("alice", fmt.Sprint("alice", i), "failed:*", 5)
@@ -74,21 +74,19 @@ func TestUsersShareTheReserve(t *testing.T) {
 }
 
 func TestAHookRunsAlthoughItsJobsSlotIsTakenAgain(t *testing.T) {
-	for level, want := range map[core.Features]int{core.FeaturesJobState: 0, core.FeaturesAlarms: 1} {
-		d := jammed(t, level)
-		failing, urgent := job(), job()
-		failing.OnFailure, urgent.Priority = "page", 1
-		d.apply(submit(2, failing), finish(1, d.fence(1), &wire.Result{}))
-		d.settle()
-		d.apply(submit(3, urgent), submit(4, job()), finish(2, d.fence(2), &wire.Result{Exit: 1}))
-		got := 0
-		for _, f := range d.settle() {
-			if g, ok := f.(Grant); ok && g.Grant.Reserve && g.Grant.Spec.Name == "page" {
-				got++
-			}
+	d := jammed(t)
+	failing, urgent := job(), job()
+	failing.OnFailure, urgent.Priority = "page", 1
+	d.apply(submit(2, failing), finish(1, d.fence(1), &wire.Result{}))
+	d.settle()
+	d.apply(submit(3, urgent), submit(4, job()), finish(2, d.fence(2), &wire.Result{Exit: 1}))
+	got := 0
+	for _, f := range d.settle() {
+		if g, ok := f.(Grant); ok && g.Grant.Reserve && g.Grant.Spec.Name == "page" {
+			got++
 		}
-		if got != want || d.on(3) != 1 || d.on(4) != 0 {
-			t.Errorf("level %d: %d hooks run in the reserve; the jobs are on %d and %d", level, got, d.on(3), d.on(4))
-		}
+	}
+	if got != 1 || d.on(3) != 1 || d.on(4) != 0 {
+		t.Errorf("%d hooks run in extra slots, and the jobs are on %d and %d; want 1, 1 and 0", got, d.on(3), d.on(4))
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/consensus/ledger"
 	"hb/core/wire"
 )
 
@@ -31,12 +30,7 @@ func (m *Machine) cleanUp(now core.Instant) {
 // proposeExpiry drops old records, some at a time.
 func (m *Machine) proposeExpiry() {
 	l := m.opt.Ledger()
-	var ids []core.TaskID
-	if l.Features() >= core.FeaturesHistory {
-		ids = l.Due(m.opt.Wall(), expireMost)
-	} else {
-		ids = l.Stale(ledger.KeyAfterSuccess, ledger.KeyAfterFailure, expireMost)
-	}
+	ids := l.Due(m.opt.Wall(), expireMost)
 	if len(ids) == 0 && !l.KeysDue(m.opt.Wall()) && !l.Overfull() { // any entry moves records to the history
 		return
 	}

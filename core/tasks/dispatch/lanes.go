@@ -26,7 +26,7 @@ func (m *Machine) enqueue(now core.Instant, t *wire.Task) {
 
 // enqueueAfter queues a task once its back-off is over.
 func (m *Machine) enqueueAfter(now core.Instant, t *wire.Task, backOff time.Duration) {
-	isPaced := ledger.StepName(t) == "check" && m.opt.Ledger().Features() >= core.FeaturesTurnState // by core/tasks/rolling
+	isPaced := ledger.StepName(t) == "check" // by core/tasks/rolling
 	if backOff > 0 && !isPaced {
 		m.enqueueAt(t, now.Add(backOff))
 	} else {

@@ -4,12 +4,10 @@ import (
 	"fmt"
 	"maps"
 	"testing"
-
-	"hb/core"
 )
 
 func TestUrgentTasksLeaveTheReserveToAlarms(t *testing.T) {
-	d := jammed(t, core.FeaturesBatch)
+	d := jammed(t)
 	for n := range 7 {
 		spec := job()
 		spec.By, spec.Urgent = "root", n > 0 // they pass the first

@@ -85,8 +85,12 @@ var huntBugs = []bug{
 	}}}, hunt},
 	{mutant{"hunt: a task waits for memory on one machine", []change{{
 		"core/tasks/dispatch/fleet/memory.go",
-		"return core.Features(h.Row.Row.Features) >= core.FeaturesMemoryRoom",
-		"return false",
+		"\tswitch {\n\tcase h.memory.expires != 0:\n",
+		"\tswitch {\n\tcase true:\n\tcase h.memory.expires != 0:\n",
+	}, {
+		"core/tasks/dispatch/grants/report.go",
+		"if g.lacksMemory {\n\t\t\ttr.recall(g)",
+		"if g.lacksMemory {\n\t\t\tg.excused = g.reported",
 	}}}, hunt},
 	{mutant{"hunt: a deaf member is never dead", []change{{
 		"core/membership/detect/swim/suspicion.go",

@@ -27,16 +27,11 @@ type memoryReport struct {
 	expires core.Instant
 }
 
-// ReportsMemory reports whether the host's program is new enough to report its room.
-func (h *Host) ReportsMemory() bool {
-	return core.Features(h.Row.Row.Features) >= core.FeaturesMemoryRoom
-}
-
 // ReportMemory records the memory that a runner reports, which may be nil. Held lists the runner's
 // attempts, sorted.
 func (h *Host) ReportMemory(room *wire.MemoryRoom, held []core.Fence, expires core.Instant) {
 	h.memory = memoryReport{}
-	if room == nil || !h.ReportsMemory() {
+	if room == nil {
 		return
 	}
 	h.memory = memoryReport{
@@ -57,7 +52,7 @@ func (h *Host) MemoryRoom() uint64 {
 	switch {
 	case h.memory.expires != 0:
 		return h.memory.room
-	case h.ReportsMemory() && h.Load.FreeMemoryMiB > 0:
+	case h.Load.FreeMemoryMiB > 0:
 		return uint64(h.Load.FreeMemoryMiB) << 20
 	}
 	return math.MaxUint64
@@ -106,7 +101,7 @@ func (h *Host) LacksOnlyFreeMemory(spec *wire.Spec) bool {
 
 // IsUnmeasured reports whether the leader expects to hear soon how much memory the host has free.
 func (h *Host) IsUnmeasured(now core.Instant) bool {
-	return !h.Known && h.IsUp() && h.ReportsMemory() && now.Sub(h.Arrived) < ReportWait
+	return !h.Known && h.IsUp() && now.Sub(h.Arrived) < ReportWait
 }
 
 // BytesText formats an amount of memory, or of room on a disk.

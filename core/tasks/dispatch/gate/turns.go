@@ -26,7 +26,7 @@ func (k *Keeper) awaitsPredecessor(info *task.Info) bool {
 	if spec.Array > 0 && spec.Parallel == 1 && info.N > 1 {
 		return task.WasGivenBack(k.unplanned(info.Parent, info.N-1)) // otherwise their lane keeps the order
 	}
-	ordered := len(spec.Among) > 0 && spec.Parallel > 0 && k.opt.Ledger().Features() >= core.FeaturesTurnOrder
+	ordered := len(spec.Among) > 0 && spec.Parallel > 0
 	if !ordered || spec.Exec || spec.Turns != nil { // the dispatcher and package rolling keep the order of these
 		return false
 	}

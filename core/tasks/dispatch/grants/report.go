@@ -78,11 +78,7 @@ func (tr *Tracker) Reported(now core.Instant, h *fleet.Host, report Report) {
 	// The memory and the attempts that lack it come in one report, so that such a task does not return
 	// to the host until the figures have changed.
 	h.ReportMemory(report.Memory, held, now.Add(fleet.MemoryReportLife+tr.opt.Overload.Slack()))
-	if report.Memory == nil || !h.ReportsMemory() {
-		tr.excuseShort(now, h, report.ShortOfMemory)
-	} else {
-		tr.recallShort(h, report.ShortOfMemory)
-	}
+	tr.recallShort(h, report.ShortOfMemory)
 	tr.killStrays(h, tr.resumeHeld(now, h, report))
 }
 
@@ -114,20 +110,6 @@ func (tr *Tracker) recallShort(h *fleet.Host, short []core.Fence) {
 		g.lacksMemory = slices.Contains(short, g.Fence)
 		if g.lacksMemory {
 			tr.recall(g)
-		}
-	}
-}
-
-// excuseShort handles a machine of hb 0.10, where attempts wait for memory. It resets their start timeout if the
-// machine has another grant whose end can free memory. A drained machine is asked to give them back.
-func (tr *Tracker) excuseShort(now core.Instant, h *fleet.Host, short []core.Fence) {
-	if h.Row.Drained {
-		tr.recallWaiting(now, h, short)
-	}
-	for g := range tr.on(h) {
-		g.lacksMemory = slices.Contains(short, g.Fence)
-		if g.lacksMemory && len(short) < len(h.Runs) {
-			g.excused = now
 		}
 	}
 }

@@ -91,7 +91,7 @@ func (q *Queue) Enter(t *wire.Task, since core.Instant) *Entry {
 	l := q.opt.Ledger()
 	e := &Entry{
 		Info:     task.Describe(l, t, since),
-		Alarm:    l.Features() >= core.FeaturesAlarms && task.IsAlarm(l, t),
+		Alarm:    task.IsAlarm(l, t),
 		Deferred: core.Never,
 		rank:     rankOf(t),
 		needs:    q.NeedClass(t.Spec),
