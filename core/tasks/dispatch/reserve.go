@@ -114,11 +114,12 @@ func (p *pass) keyDue(spec *wire.Spec) core.Instant {
 
 // reserveIn makes a reservation in a pool for each job's oldest task that deserves one, and could use one of the
 // given hosts. A task waits while an older one of its job has a reservation, unless that has taken too long.
+// A higher priority counts as older, or a task could wait for the room of one that it may overtake.
 func (p *pass) reserveIn(pool *fleet.Pool, hosts []*fleet.Host) {
-	served := map[task.Job]int64{} // the ReadyAt of the oldest task with such a reservation
+	served := map[task.Job]int64{} // the Seniority of the oldest task with such a reservation
 	for _, res := range p.chooser.Reservations(pool) {
 		if p.queue.Lane(res.Lane) != nil && !p.chooser.AllowsSecond(p.now, res) {
-			served[res.Lane.Job] = min(cmp.Or(served[res.Lane.Job], math.MaxInt64), res.Task.ReadyAt)
+			served[res.Lane.Job] = min(cmp.Or(served[res.Lane.Job], math.MaxInt64), res.Task.Seniority())
 		}
 	}
 	var oldest []*queue.Lane // one for each job
@@ -130,11 +131,11 @@ func (p *pass) reserveIn(pool *fleet.Pool, hosts []*fleet.Host) {
 		if l.ShortSince() == 0 && lacksOnlyFreeMemory(first.Spec, hosts) {
 			p.noteMemoryWait(p.now, l, p.request(p.now, l, first)) // it can reserve a host with too little memory only after this wait
 		}
-		if readyAt, isServed := served[l.Key.Job]; isServed && readyAt <= first.ReadyAt {
+		if seniority, isServed := served[l.Key.Job]; isServed && seniority <= first.Seniority() {
 			continue
 		}
 		i := slices.IndexFunc(oldest, func(other *queue.Lane) bool { return other.Key.Job == l.Key.Job })
-		hasOlder := i >= 0 && oldest[i].First().ReadyAt <= first.ReadyAt
+		hasOlder := i >= 0 && oldest[i].First().Seniority() <= first.Seniority()
 		switch {
 		case hasOlder || !p.deservesRoom(l, hosts):
 		case i >= 0:

@@ -95,6 +95,10 @@ func TestSitesThatHaveShownAFault(t *testing.T) {
 		{"a task is not placed by the needs of another", []uint64{236764}},
 		{"a line moves back from a slower link", []uint64{238236}},
 		{"the wait for a roomier member begins beside a list with a key", []uint64{239367, 276027}},
+		{"the wait for a roomier member begins for a small line, too", []uint64{3000488}},
+		{"a full disk does not renew the wait for a faster member", []uint64{1001393}},
+		{"a line does not fail while another disk has room", []uint64{3001593}},
+		{"the reservation of a lower priority does not hold up that of a higher", []uint64{7002121}},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {

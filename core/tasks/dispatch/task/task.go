@@ -90,6 +90,9 @@ func (t *Info) YieldsTo(now core.Instant, priority int32) bool {
 	return priority > t.Spec.Priority && now.Sub(t.Since) < HeadStart(priority-t.Spec.Priority)
 }
 
+// Seniority returns ReadyAt less the head start for the task's priority. The lowest goes first.
+func (t *Info) Seniority() int64 { return t.ReadyAt - int64(HeadStart(t.Spec.Priority)) }
+
 // Record returns the task's record, or nil unless the task is still queued.
 func (t *Info) Record(l *ledger.State) *wire.Task {
 	record := ledger.OpenTask(l, t.ID)
