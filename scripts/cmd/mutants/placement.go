@@ -51,8 +51,8 @@ var placementBugs = []bug{
 	}}}, placementSearch},
 	{mutant{"placement: a disk that was full gets no files again", []change{{
 		"core/tasks/dispatch/fleet/disk.go",
-"{ h.disk.report = room }",
-"{\n\tif h.disk.report == nil || room.GetTotalBytes() < h.DiskSize() {\n\t\th.disk.report = room\n\t}\n}",
+		"{ h.disk.report = room }",
+		"{\n\tif h.disk.report == nil || room.GetTotalBytes() < h.DiskSize() {\n\t\th.disk.report = room\n\t}\n}",
 	}}}, placementSearch},
 	{mutant{"placement: a new leader does not wait for a roomier machine", []change{{
 		"core/tasks/dispatch/place/memory.go",
@@ -61,8 +61,8 @@ var placementBugs = []bug{
 	}}}, placementSearch},
 	{mutant{"placement: a small disk gets only the largest lines", []change{{
 		"core/tasks/dispatch/smallest.go",
-"if l.Len() == 0 || l.First().Payload.Bytes == 0 ||",
-"if l.Len() >= 0 ||",
+		"if l.Len() == 0 || l.First().Payload.Bytes == 0 ||",
+		"if l.Len() >= 0 ||",
 	}}}, placementSearch},
 	{mutant{"placement: a line fails although another machine has room", []change{{
 		"core/tasks/runner/stalls.go",
