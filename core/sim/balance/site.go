@@ -81,6 +81,9 @@ func NewSite(seed uint64) *Site {
 	if r.IntN(3) == 0 {
 		s.drawFills(r, s.span())
 	}
+	if r.IntN(3) == 0 {
+		s.machines[r.IntN(len(s.machines))].disk.hasQuota = true
+	}
 	return s
 }
 
@@ -325,6 +328,9 @@ func (s *Site) String() string {
 	for i, m := range s.machines {
 		fmt.Fprintf(&b, "\n%s: %d slots of speed %g, %d GPUs, %d of %d MiB left, disk %d KiB, link %d with %.0f KiB/s",
 			memberName(i), m.slots, m.speed, m.gpus, m.room()/mib, m.memory/mib, m.disk.size>>10, m.link, s.links[m.link]/1024)
+		if m.disk.hasQuota {
+			b.WriteString("\n  it reports a large disk")
+		}
 		for _, f := range m.disk.fills {
 			fmt.Fprintf(&b, "\n  other programs take %d KiB of the disk from %.1f to %.1f s", f.bytes>>10, f.from.Seconds(), f.until.Seconds())
 		}

@@ -15,6 +15,8 @@ const largeDisk = 1 << 50
 type siteDisk struct {
 	size  uint64     // the bytes that the files of tasks may take, outside of the fills
 	fills []diskFill // in the order of time; they do not overlap
+	// hasQuota says that the machine cannot see what limits its room, and so reports a large disk.
+	hasQuota bool
 }
 
 // A diskFill is a period in which other programs, or results that nobody has fetched, take room on a disk.
@@ -38,6 +40,14 @@ func (d *siteDisk) leastRoom(from, until time.Duration) uint64 {
 func (m *machineState) diskRoom() uint64 {
 	now := m.clock.elapsed()
 	return m.disk.leastRoom(now, now)
+}
+
+// reportedRoom returns the diskRoom that the machine reports.
+func (m *machineState) reportedRoom() uint64 {
+	if m.disk.hasQuota {
+		return largeDisk
+	}
+	return m.diskRoom()
 }
 
 // freeDisk returns how many bytes are free for the files of further tasks now.

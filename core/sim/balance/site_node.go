@@ -52,7 +52,7 @@ func (n *siteNode) reportLoad() {
 		r.tell(dispatch.Heard{Node: n.id, Load: n.reported, Known: true})
 	}
 	n.sample = n.measureLoad()
-	n.step(runner.DiskMeasured{Bytes: n.machine.diskRoom()})
+	n.step(runner.DiskMeasured{Bytes: n.machine.reportedRoom()})
 	r.after(time.Second, n.reportLoad)
 }
 
