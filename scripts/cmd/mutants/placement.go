@@ -68,7 +68,7 @@ var placementBugs = []bug{
 		"core/tasks/runner/stalls.go",
 		"m.stalls.overdue(now, a) && !a.roomElsewhere",
 		"m.stalls.overdue(now, a)",
-	}}}, placementSearch},
+	}}}, "core/sim/balance/search.TestSitesThatHaveShownAFault"}, // it needs a report that is too high; the search finds one in 300 sites
 	{mutant{"placement: a line stays behind a slow link", []change{{
 		"core/tasks/dispatch/runners.go",
 		"if !m.chooser.KnowsLinks() {",
