@@ -46,9 +46,10 @@ func (d *daemon) measure(p *pace) {
 
 // measureDisk measures the room for the files of tasks whenever that is due, and reports each change to the node.
 func (d *daemon) measureDisk(due <-chan struct{}) {
+	gauge := d.NewRoomGauge(d.results.NewCounter())
 	var last *uint64
 	for range due {
-		bytes, err := d.Manager.Room(d.results.Evictable())
+		bytes, err := gauge.Measure()
 		if err == nil && (last == nil || bytes != *last) {
 			last = &bytes
 			d.queue.tell(node.DiskMeasured{Bytes: bytes})

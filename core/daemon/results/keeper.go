@@ -41,6 +41,7 @@ type Keeper struct {
 	dir     string
 	worker  bool
 	live    func() ([]core.Fence, bool)
+	copies  Copies // nil until SetCopies
 	db      *history.DB
 	records *history.Tasks
 	sweeper *retention.Sweeper
@@ -78,6 +79,7 @@ func (k *Keeper) Claim(self core.NodeID, cluster []byte) {
 
 // SetCopies adds the copies of results to what the Keeper deletes. It must be called before Start.
 func (k *Keeper) SetCopies(c Copies) {
+	k.copies = c
 	disk := outputDisk{stored.In(k.dir), k.dir, k.live, c}
 	k.sweeper.Disk = disk
 	k.sweeper.Work = workDisk{disk}
@@ -129,8 +131,24 @@ func (k *Keeper) MakeRoom(dir string, bytes, inodes int64) error {
 	return k.sweeper.MakeRoom(bytes, inodes)
 }
 
-// Evictable returns what old results take on the disk with the directories of attempts. It does not wait for the disk.
-func (k *Keeper) Evictable() space.Amount { return k.sweeper.KeptForWork() }
+// NewCounter returns a function for one goroutine, which lists the results on the disk with the directories of
+// attempts. It returns what they take, or false if it cannot tell.
+func (k *Keeper) NewCounter() func() (space.Amount, bool) {
+	// It sees a directory right after the attempt's end, before equal files are linked. So the sweeps must not get its cached sizes.
+	data := outputDisk{stored.In(k.dir), k.dir, k.live, k.copies}
+	return func() (total space.Amount, ok bool) {
+		list := data.Outputs
+		if workdir.IsApart(k.dir) {
+			list = workDisk{data}.Outputs
+		}
+		outputs, known, err := list()
+		for _, o := range outputs {
+			total.Bytes += o.Bytes
+			total.Inodes += o.Inodes
+		}
+		return total, known && err == nil
+	}
+}
 
 // makeRoomIfShort calls evict unless the disk that holds dir has the space beside its reserve.
 func makeRoomIfShort(dir string, need space.Amount, evict func() error) error {

@@ -136,14 +136,6 @@ func (s *Sweeper) Kept() Kept {
 	return kept
 }
 
-// KeptForWork is like Kept, but counts only the disk with the directories of attempts.
-func (s *Sweeper) KeptForWork() space.Amount {
-	if work := s.work.kept.Load(); work != nil {
-		return work.Amount
-	}
-	return s.data.lastKept().Amount
-}
-
 // Soon asks Run for a sweep, and does not wait for it.
 func (s *Sweeper) Soon() {
 	select {

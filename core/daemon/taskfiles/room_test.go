@@ -2,6 +2,7 @@ package taskfiles
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"hb/core/files/space"
@@ -26,7 +27,7 @@ func TestTheRoomIsWhatCanBeFreedBeyondTheReserve(t *testing.T) {
 	}
 }
 
-func TestTheFilesOfAnEndedAttemptCountUntilASweepHasSeenThem(t *testing.T) {
+func TestTheFilesOfAnEndedAttemptCountForAWhile(t *testing.T) {
 	var f footprint
 	now := time.Unix(1000, 0)
 	f.bytes(now)
@@ -40,4 +41,34 @@ func TestTheFilesOfAnEndedAttemptCountUntilASweepHasSeenThem(t *testing.T) {
 			t.Errorf("after %d minutes, %d bytes count, want %d", minute, got, want)
 		}
 	}
+}
+
+func TestNewResultsCountAsRoomAtTheNextMeasurement(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		usage := space.Usage{Total: space.Amount{Bytes: 2000}, Free: space.Amount{Bytes: 1000}}
+		var results space.Amount
+		counts := 0
+		g := &RoomGauge{footprint: &footprint{}}
+		g.usage = func() (space.Usage, error) { return usage, nil }
+		g.countResults = func() (space.Amount, bool) {
+			counts++
+			return results, true
+		}
+		want := func(when string, room uint64, wantCounts int) {
+			t.Helper()
+			if got, err := g.Measure(); got != room || err != nil || counts != wantCounts {
+				t.Errorf("%s: %d bytes (%v) after %d counts, want %d after %d", when, got, err, counts, room, wantCounts)
+			}
+		}
+		want("at first", 900, 1)
+		want("without a change", 900, 1)
+		usage.Free.Bytes = 400
+		want("while a task writes", 300, 2)
+		results.Bytes = 600
+		g.footprint.remove(1, true)
+		want("when that task has ended", 900, 3)
+		usage.Free.Bytes = 200
+		results.Bytes = 800
+		want("when a copy has arrived", 900, 4)
+	})
 }
