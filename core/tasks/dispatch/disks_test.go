@@ -55,7 +55,7 @@ func withFiles(bytes uint64) *wire.Spec {
 // mayFail reports whether the runner of a member's only attempt may fail it for lack of room.
 func (d *desk) mayFail(node core.NodeID) bool {
 	t := d.state.OpenOn(node)[0]
-	return !d.chooser.HasRoomElsewhere(d.grants.Of(core.TaskID(t.Id)).Run, t)
+	return !d.chooser.HasRoomElsewhere(d.now, d.grants.Of(core.TaskID(t.Id)).Run)
 }
 
 func TestASmallDiskGetsTheLinesThatFitWithoutARefusal(t *testing.T) {
@@ -101,18 +101,42 @@ func TestARefusedTaskGoesToAnotherMemberAtOnce(t *testing.T) {
 	d.wantOn(1, uint64(3-first))
 }
 
-func TestATaskThatFitsNowhereStaysWithOneMemberThatMayFailIt(t *testing.T) {
-	d := diskDesk(t, 4, 100, 100, 100)
-	d.add(1, withFiles(900))
-	first := core.NodeID(d.on(1))
-	for range 30 {
-		if first == 0 || d.on(1) != uint64(first) || !d.mayFail(first) {
-			t.Fatalf("it is on member %d, want it on %d, which may fail it", d.on(1), first)
-		}
-		d.refuseOn(first, true)
-		d.wantOn(1, 0)
-		d.pass(fleet.DiskPause + time.Second)
+// A runner fails a task only if it keeps getting it.
+func TestEachTaskThatFitsNowhereIsTriedAgainAndAgainOnTheLargestDisk(t *testing.T) {
+	d := diskDesk(t, 8, 100, 300, 100)
+	for n := 1; n <= 4; n++ {
+		d.add(n, withFiles(900+uint64(n)))
 	}
+	for range 10 {
+		d.wantLines(2, 0, 0, 0, 0)
+		for range 4 {
+			if !d.mayFail(2) {
+				t.Fatal("a task may not fail although no member has room")
+			}
+			d.refuseOn(2, true)
+		}
+		d.pass(RetryMost)
+	}
+}
+
+func TestATryKeepsNoRoomFromFilesThatFit(t *testing.T) {
+	d := diskDesk(t, 4, 100)
+	d.add(1, sending(0, 900, 900, 900))
+	d.wantLines(1, 1)
+	d.wantPlaced(2<<8, withFiles(100), 1)
+}
+
+// The member may have the input already, or keep it on another disk, and all elements share it.
+func TestStandardInputCountsOnlyAfterARefusal(t *testing.T) {
+	d := diskDesk(t, 3, 100)
+	array := job()
+	array.Array = 2
+	array.Input = &wire.Blob{Id: make([]byte, 32), Size: 120}
+	d.add(1, array)
+	d.wantLines(1, 1, 2)
+	d.refuseOn(1, true)
+	d.wantLines(1, 2)
+	d.wantPlaced(2<<8, withFiles(100), 1)
 }
 
 func TestATaskDoesNotFailWhileABusyMemberHasRoom(t *testing.T) {
@@ -139,6 +163,16 @@ func TestATaskMayFailOnceAllMembersHaveRefusedItDespiteTheirReports(t *testing.T
 	d.refuseOn(first, true)
 	if !d.mayFail(3 - first) {
 		t.Error("it may not fail although the other member has refused it")
+	}
+}
+
+func TestAMemberThatGivesATaskBackForAnotherReasonStillHasRoom(t *testing.T) {
+	d := diskDesk(t, 1, 1000, 1000)
+	d.add(1, withFiles(900))
+	first := core.NodeID(d.on(1))
+	d.refuseOn(first, false)
+	if d.mayFail(3 - first) {
+		t.Error("it may fail, want it to return to the first member")
 	}
 }
 

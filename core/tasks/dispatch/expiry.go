@@ -24,6 +24,7 @@ func (m *Machine) cleanUp(now core.Instant) {
 	m.nextExpiry = now.Add(ExpireEvery)
 	m.proposeExpiry()
 	m.chooser.ForgetEndedLists()
+	m.chooser.ForgetRefusals(now)
 	m.endAbsences(now)
 }
 

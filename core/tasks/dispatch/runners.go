@@ -27,7 +27,7 @@ func (m *Machine) refused(now core.Instant, ev Refused) {
 	}
 	m.gates.NoteAbsence(now, ev.Node, ev.Fence, ev.Awaits)
 	if ev.NoRoom {
-		g.NoteNoRoom(now)
+		m.chooser.NoteNoRoom(now, g.Run)
 	}
 	m.grants.Refused(now, g, ev.Reason, ev.NoRoom)
 }

@@ -78,11 +78,11 @@ func (p *pass) fitsBesideOlder(l *queue.Lane, need []*wire.Amount) bool {
 
 // hidesSmallerFiles reports whether a host has a free slot, but no room for the files of a lane's first task.
 func (p *pass) hidesSmallerFiles(l *queue.Lane) bool {
-	if l.Len() == 0 || l.First().Payload.Bytes == 0 || l.First().Target != 0 {
+	if l.Len() == 0 || l.First().Payload.Total() == 0 || l.First().Target != 0 {
 		return false
 	}
 	return slices.ContainsFunc(p.free, func(h *fleet.Host) bool {
-		return h.Ready() && l.First().Payload.Bytes > h.DiskFree(p.now) && p.chooser.Objection(p.plain(l), h) == place.None
+		return h.Ready() && !h.DiskFits(p.now, l.First().Payload) && p.chooser.Objection(p.plain(l), h) == place.None
 	})
 }
 

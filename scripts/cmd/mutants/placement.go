@@ -61,7 +61,7 @@ var placementBugs = []bug{
 	}}}, placementSearch},
 	{mutant{"placement: a small disk gets only the largest lines", []change{{
 		"core/tasks/dispatch/smallest.go",
-		"if l.Len() == 0 || l.First().Payload.Bytes == 0 ||",
+		"if l.Len() == 0 || l.First().Payload.Total() == 0 ||",
 		"if l.Len() >= 0 ||",
 	}}}, placementSearch},
 	{mutant{"placement: a line fails although another machine has room", []change{{

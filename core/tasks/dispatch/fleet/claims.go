@@ -100,7 +100,7 @@ type Run struct {
 	Since core.Instant
 	// Started says that its runner has reported that it runs, or how it ended. Package grants sets it.
 	Started bool
-	// LackedRoom says that its runner has given it back for lack of room on its disk.
+	// LackedRoom says that its runner has given it back for lack of room, although its host had reported enough.
 	LackedRoom bool
 	// Sending says that it only hands over its results, and that its slots are free.
 	Sending bool

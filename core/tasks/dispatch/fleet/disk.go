@@ -2,9 +2,11 @@ package fleet
 
 import (
 	"math"
+	"slices"
 	"time"
 
 	"hb/core"
+	"hb/core/tasks/dispatch/task"
 	"hb/core/wire"
 )
 
@@ -32,42 +34,52 @@ func (h *Host) DiskSize() uint64 {
 	return h.disk.report.TotalBytes
 }
 
-// DiskTaken returns how many bytes of DiskSize the files of the host's runs and plans take.
-func (h *Host) DiskTaken() (bytes uint64) {
+// IsTooSmallFor reports whether the host will have no room for some files even when its tasks have ended.
+func (h *Host) IsTooSmallFor(p task.Payload) bool { return p.Bytes > h.DiskSize() }
+
+// diskTaken returns how many bytes of DiskSize the files of the host's runs and plans take. Files for which the
+// host is too small are only being tried, and take none.
+func (h *Host) diskTaken() (bytes uint64) {
 	for _, r := range h.Runs {
 		// A node that has restarted takes the files of its earlier attempts for those of other programs.
-		if !r.LackedRoom && r.Instance == h.Instance {
+		if !r.LackedRoom && r.Instance == h.Instance && !h.IsTooSmallFor(r.Payload) {
 			bytes += r.Payload.Bytes
 		}
 	}
 	for _, p := range h.Plans {
-		bytes += p.Payload.Bytes
+		if !h.IsTooSmallFor(p.Payload) {
+			bytes += p.Payload.Bytes
+		}
 	}
 	return bytes
 }
 
-// DiskFree returns how many bytes the host has for the files of a further task.
-func (h *Host) DiskFree(now core.Instant) uint64 {
-	room := h.DiskSize()
-	if h.DiskPauses(now) {
-		room = min(room, h.disk.refused-1)
-	}
-	return room - min(room, h.DiskTaken())
+// DiskFree returns how many bytes of DiskSize are left for the files of a further task.
+func (h *Host) DiskFree() uint64 { return h.DiskSize() - min(h.DiskSize(), h.diskTaken()) }
+
+// DiskFits reports whether the host has room for some files, both by its report and by its last refusal.
+func (h *Host) DiskFits(now core.Instant, p task.Payload) bool {
+	isRefused := now < h.disk.pausedUntil && h.diskTaken()+p.Total() >= h.disk.refused
+	return !isRefused && p.Bytes <= h.DiskFree()
 }
 
-// DiskPauses reports whether the host has lately given a task back for lack of room.
-func (h *Host) DiskPauses(now core.Instant) bool { return now < h.disk.pausedUntil }
+// TriesLineOf reports whether the host has a line of a list although it is too small for the line's files.
+func (h *Host) TriesLineOf(list core.TaskID) bool {
+	isTried := func(p task.Payload) bool { return p.List == list && h.IsTooSmallFor(p) }
+	return slices.ContainsFunc(h.Runs, func(r *Run) bool { return isTried(r.Payload) }) ||
+		slices.ContainsFunc(h.Plans, func(p *Plan) bool { return isTried(p.Payload) })
+}
 
-// NoteNoRoom records that a run's host has had no room for its files, whatever the host has reported.
+// NoteNoRoom records that a run's host has had no room for its files. Unless the host has reported as much, it pauses.
 func (r *Run) NoteNoRoom(now core.Instant) {
-	if r.LackedRoom || r.Payload.Bytes == 0 {
+	h := r.Host
+	if r.LackedRoom || r.Payload.Total() == 0 || h.IsTooSmallFor(r.Payload) {
 		return
 	}
 	r.LackedRoom = true
-	d := &r.Host.disk
-	refused := r.Host.DiskTaken() + r.Payload.Bytes
-	if !r.Host.DiskPauses(now) || refused < d.refused {
-		d.refused = refused
-		d.pausedUntil = now.Add(DiskPause)
+	refused := h.diskTaken() + r.Payload.Total()
+	if now >= h.disk.pausedUntil || refused < h.disk.refused {
+		h.disk.refused = refused
+		h.disk.pausedUntil = now.Add(DiskPause)
 	}
 }

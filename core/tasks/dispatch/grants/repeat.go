@@ -71,7 +71,7 @@ func (tr *Tracker) sendGrant(now core.Instant, g *Grant) {
 		AgeNanos:      int64(now.Sub(g.Granted)),
 		Reserve:       g.Extra,
 		LocalKey:      key,
-		RoomElsewhere: tr.opt.RoomElsewhere(g.Run, t),
+		RoomElsewhere: tr.opt.RoomElsewhere(now, g.Run),
 	}})
 }
 

@@ -32,7 +32,7 @@ type Options struct {
 	// PlannedElements returns how many elements of a task have a plan.
 	PlannedElements func(parent core.TaskID) int
 	// RoomElsewhere returns the value of wire.Grant.RoomElsewhere for a run.
-	RoomElsewhere func(*fleet.Run, *wire.Task) bool
+	RoomElsewhere func(core.Instant, *fleet.Run) bool
 
 	// Emit receives the tracker's effects, in order.
 	Emit func(Effect)

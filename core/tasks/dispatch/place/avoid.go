@@ -32,7 +32,7 @@ type avoidance struct {
 
 // avoid decides which hosts a task avoids now.
 func (c *Chooser) avoid(r *Request) {
-	r.fullDisks = r.Payload.Bytes > 0
+	r.fullDisks = r.Payload.Total() > 0
 	if r.Pinned() {
 		return
 	}

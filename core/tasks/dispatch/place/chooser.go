@@ -37,6 +37,7 @@ type Chooser struct {
 	reserved     map[*fleet.Host][]*Reservation
 	failures     exclude.Tracker
 	traffic      map[core.TaskID]*listTraffic // by list
+	refusals     map[refusal]core.Instant     // until when each counts
 
 	// These save allocations.
 	matches []*fleet.Host
@@ -51,6 +52,7 @@ func New(f *fleet.Fleet, q Queue, opt Options) *Chooser {
 		queue:    q,
 		filters:  newFilterSets(),
 		reserved: map[*fleet.Host][]*Reservation{},
+		refusals: map[refusal]core.Instant{},
 		traffic:  map[core.TaskID]*listTraffic{},
 	}
 }

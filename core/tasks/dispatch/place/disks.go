@@ -2,6 +2,7 @@ package place
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -15,25 +16,49 @@ import (
 // A task goes only to a host that reports room for its files. If no host does, the task is tried
 // anyway, because only a runner can free space, and can fail a task that has found no room for long.
 
-// refusalLife is how long a host that has given a task back counts as having no room for it, whatever it reports.
+// refusalLife is how long a host that has had no room for a task counts as having none, whatever it reports.
 const refusalLife = 5 * time.Minute
 
+// A refusal says that a host has had no room for a task, although no older task had files there.
+type refusal struct {
+	task core.TaskID
+	host core.NodeID
+}
+
+// NoteNoRoom records that a run's host has had no room for its files.
+func (c *Chooser) NoteNoRoom(now core.Instant, run *fleet.Run) {
+	if run.Host == nil {
+		return
+	}
+	run.NoteNoRoom(now)
+	isInTheWay := func(other *fleet.Run) bool {
+		return other.Payload.Total() > 0 && !other.LackedRoom && (other.Started || other.Granted < run.Granted)
+	}
+	if !slices.ContainsFunc(run.Host.Runs, isInTheWay) {
+		c.refusals[refusal{run.Task, run.Host.ID}] = now.Add(refusalLife)
+	}
+}
+
+// ForgetRefusals drops the refusals that no longer count.
+func (c *Chooser) ForgetRefusals(now core.Instant) {
+	maps.DeleteFunc(c.refusals, func(_ refusal, until core.Instant) bool { return now >= until })
+}
+
 func (p pair) lacksDisk() bool {
-	return p.r.fullDisks && p.r.Target == 0 && p.r.Payload.Bytes > p.h.DiskFree(p.r.now)
+	return p.r.fullDisks && p.r.Target == 0 && !p.h.DiskFits(p.r.now, p.r.Payload)
 }
 
 func (p pair) diskText() string {
-	need := fleet.BytesText(p.r.Payload.Bytes)
-	room := p.h.DiskSize() - min(p.h.DiskSize(), p.h.DiskTaken())
-	if p.r.Payload.Bytes <= room {
-		return fmt.Sprintf("has just had no room on its disk for %s of files", need)
+	files := p.r.Payload
+	if files.Bytes <= p.h.DiskFree() {
+		return fmt.Sprintf("has just had no room on its disk for %s of files", fleet.BytesText(files.Total()))
 	}
-	return fmt.Sprintf("has room on its disk for %s, and the files take %s", fleet.BytesText(room), need)
+	return fmt.Sprintf("has room on its disk for %s, and the files take %s", fleet.BytesText(p.h.DiskFree()), fleet.BytesText(files.Bytes))
 }
 
 // isTooSmall reports whether a host will have no room for a task's files even when its tasks have ended.
 func isTooSmall(h *fleet.Host, t *task.Info) bool {
-	return t.Target == 0 && t.Payload.Bytes > h.DiskSize()
+	return t.Target == 0 && h.IsTooSmallFor(t.Payload)
 }
 
 // mayRunButForDisk reports whether a host could run a task if it had room on its disk, whatever has failed there.
@@ -48,8 +73,8 @@ func (c *Chooser) FitsNowhere(r *Request) bool {
 	})
 }
 
-// MisfitCandidates returns the hosts that may try a task that FitsNowhere. Each tries one such task at a time, with
-// a pause after a refusal. The task stays with the hosts that have tried it, so that one of them can fail it in the end.
+// MisfitCandidates returns the hosts that may try a task that FitsNowhere, with as much room as any. Each tries one line
+// of a list at a time. The task stays with the hosts that have tried it, so that one of them can fail it in the end.
 // But the leader's figure for a line may be a little too high, so it also goes to each host where it may just fit.
 func (c *Chooser) MisfitCandidates(request *Request) []*fleet.Host {
 	r := *request
@@ -60,24 +85,18 @@ func (c *Chooser) MisfitCandidates(request *Request) []*fleet.Host {
 	isSettled := slices.ContainsFunc(c.fleet.Hosts(), func(h *fleet.Host) bool { return hasTried(h) && c.MayRun(&r, h) })
 	hosts := slices.DeleteFunc(c.Candidates(&r), func(h *fleet.Host) bool {
 		isNeeded := !isSettled || hasTried(h) || mayFit(h)
-		return !isNeeded || h.DiskPauses(r.now) || h.DiskTaken() > h.DiskSize()
+		return !isNeeded || r.N > 0 && h.TriesLineOf(r.Parent)
 	})
-	return prefer(hosts, mayFit)
+	return least(hosts, func(h *fleet.Host) float64 { return 1 / (1 + float64(h.DiskSize())) })
 }
 
 // HasRoomElsewhere reports whether another host than that of a run may have room for its files.
-func (c *Chooser) HasRoomElsewhere(run *fleet.Run, t *wire.Task) bool {
-	if run.Payload.Bytes == 0 || run.Spec.All {
+func (c *Chooser) HasRoomElsewhere(now core.Instant, run *fleet.Run) bool {
+	if run.Payload.Total() == 0 || run.Spec.All {
 		return false
-	}
-	hasRefused := func(h *fleet.Host) bool {
-		return slices.ContainsFunc(t.Attempts, func(a *wire.Attempt) bool {
-			isRecent := time.Duration(c.opt.Wall()-a.GrantedNanos) < refusalLife
-			return core.NodeID(a.Node) == h.ID && isRecent && task.IsGivenBack(a)
-		})
 	}
 	return slices.ContainsFunc(c.fleet.Hosts(), func(h *fleet.Host) bool {
 		mayFit := h != run.Host && run.Payload.MinBytes <= h.DiskSize()
-		return mayFit && c.mayRunButForDisk(run.Spec, h) && !hasRefused(h)
+		return mayFit && c.mayRunButForDisk(run.Spec, h) && now >= c.refusals[refusal{run.Task, h.ID}]
 	})
 }

@@ -115,7 +115,7 @@ func orderOf(bySize bool) func(a, b *Entry) bool {
 }
 
 // ByFiles measures an entry by the size of its files.
-func ByFiles(e *Entry) float64 { return float64(e.Payload.Bytes) }
+func ByFiles(e *Entry) float64 { return float64(e.Payload.Total()) }
 
 // ByNeeds measures an entry by its needs.
 func ByNeeds(e *Entry) float64 { return e.needSize }

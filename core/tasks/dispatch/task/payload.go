@@ -11,6 +11,9 @@ import (
 type Payload struct {
 	// Bytes is how much room they take at most, and MinBytes how much at least.
 	Bytes, MinBytes uint64
+	// Input is the size of the task's standard input. It is no part of Bytes, because a machine stores it once for
+	// all attempts, may have it already, and may keep it on another disk.
+	Input uint64
 	// List is the parent of an element, and Weight the size of the element's own files over the mean of that list.
 	List   core.TaskID
 	Weight float64
@@ -24,7 +27,7 @@ func PayloadOf(t *wire.Task) Payload {
 	if files+input == 0 {
 		return Payload{}
 	}
-	var p Payload
+	p := Payload{Input: input}
 	if t.N > 0 {
 		p.List = core.TaskID(t.Parent)
 		p.Weight = cmp.Or(spec.LineWeight(t.N), 1)
@@ -38,7 +41,10 @@ func PayloadOf(t *wire.Task) Payload {
 		least = 0
 		most = uint64(p.Weight * float64(files) / float64(max(1, spec.Array)))
 	}
-	p.MinBytes = min(least, files) + input
-	p.Bytes = max(1, min(most, files)+input)
+	p.MinBytes = min(least, files)
+	p.Bytes = max(min(1, files), min(most, files))
 	return p
 }
+
+// Total returns how many bytes a machine may need for the task.
+func (p Payload) Total() uint64 { return p.Bytes + p.Input }

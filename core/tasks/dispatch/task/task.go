@@ -154,11 +154,9 @@ func WasGivenBack(t *wire.Task) bool {
 	if len(t.GetAttempts()) == 0 {
 		return false
 	}
-	return IsGivenBack(t.Attempts[len(t.Attempts)-1])
+	last := t.Attempts[len(t.Attempts)-1]
+	return last.Result == nil && !last.Lost
 }
-
-// IsGivenBack reports whether a closed attempt has neither ended nor been lost.
-func IsGivenBack(a *wire.Attempt) bool { return a.Result == nil && !a.Lost }
 
 // IsAlarm reports whether a task is a failure hook, or belongs to a schedule that waits for a
 // failure or a recovery.
