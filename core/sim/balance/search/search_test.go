@@ -98,6 +98,7 @@ func TestSitesThatHaveShownAFault(t *testing.T) {
 		{"the wait for a roomier member begins for a small line, too", []uint64{3000488}},
 		{"a full disk does not renew the wait for a faster member", []uint64{1001393}},
 		{"a line does not fail while another disk has room", []uint64{3001593}},
+		{"lines that fit nowhere do not hold a member back from the others", []uint64{7001026}},
 		{"the reservation of a lower priority does not hold up that of a higher", []uint64{7002121}},
 	}
 	for _, test := range tests {
