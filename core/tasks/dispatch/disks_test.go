@@ -102,19 +102,37 @@ func TestARefusedTaskGoesToAnotherMemberAtOnce(t *testing.T) {
 }
 
 // A runner fails a task only if it keeps getting it.
-func TestEachTaskThatFitsNowhereIsTriedAgainAndAgainOnTheLargestDisk(t *testing.T) {
-	d := diskDesk(t, 8, 100, 300, 100)
+func TestEachTaskThatFitsNowhereIsTriedAgainAndAgainInOneSlot(t *testing.T) {
+	d := diskDesk(t, 8, 100)
 	for n := 1; n <= 4; n++ {
 		d.add(n, withFiles(900+uint64(n)))
 	}
-	for range 10 {
-		d.wantLines(2, 0, 0, 0, 0)
-		for range 4 {
-			if !d.mayFail(2) {
-				t.Fatal("a task may not fail although no member has room")
-			}
-			d.refuseOn(2, true)
+	tries := map[int]int{}
+	for range core.DiskStall / (3 * time.Second) {
+		if open := d.state.OpenOn(1); len(open) > 1 {
+			t.Fatalf("%d tasks are tried at once, want 1", len(open))
+		} else if len(open) == 1 {
+			tries[number(open[0].Id)]++
+			d.refuseOn(1, true)
 		}
+		d.pass(3 * time.Second)
+	}
+	for n := 1; n <= 4; n++ {
+		if tries[n] < 10 {
+			t.Errorf("task %d was tried %d times, want once a minute at least", n, tries[n])
+		}
+	}
+}
+
+func TestATaskThatFitsNowhereStaysWithTheLargestDiskWhichMayFailIt(t *testing.T) {
+	d := diskDesk(t, 8, 100, 300, 100)
+	d.add(1, withFiles(900))
+	for range 10 {
+		d.wantOn(1, 2)
+		if !d.mayFail(2) {
+			t.Fatal("it may not fail although no member has room")
+		}
+		d.refuseOn(2, true)
 		d.pass(RetryMost)
 	}
 }

@@ -63,11 +63,10 @@ func (h *Host) DiskFits(now core.Instant, p task.Payload) bool {
 	return !isRefused && p.Bytes <= h.DiskFree()
 }
 
-// TriesLineOf reports whether the host has a line of a list although it is too small for the line's files.
-func (h *Host) TriesLineOf(list core.TaskID) bool {
-	isTried := func(p task.Payload) bool { return p.List == list && h.IsTooSmallFor(p) }
-	return slices.ContainsFunc(h.Runs, func(r *Run) bool { return isTried(r.Payload) }) ||
-		slices.ContainsFunc(h.Plans, func(p *Plan) bool { return isTried(p.Payload) })
+// TriesMisfit reports whether the host has a task although it is too small for the task's files.
+func (h *Host) TriesMisfit() bool {
+	return slices.ContainsFunc(h.Runs, func(r *Run) bool { return h.IsTooSmallFor(r.Payload) }) ||
+		slices.ContainsFunc(h.Plans, func(p *Plan) bool { return h.IsTooSmallFor(p.Payload) })
 }
 
 // NoteNoRoom records that a run's host has had no room for its files. Unless the host has reported as much, it pauses.

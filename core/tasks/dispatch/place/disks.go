@@ -73,8 +73,8 @@ func (c *Chooser) FitsNowhere(r *Request) bool {
 	})
 }
 
-// MisfitCandidates returns the hosts that may try a task that FitsNowhere, with as much room as any. Each tries one line
-// of a list at a time. The task stays with the hosts that have tried it, so that one of them can fail it in the end.
+// MisfitCandidates returns the hosts that may try a task that FitsNowhere, with as much room as any. A try takes a slot
+// for seconds, so each host makes one at a time. The task stays with the hosts that have tried it, so that one can fail it.
 // But the leader's figure for a line may be a little too high, so it also goes to each host where it may just fit.
 func (c *Chooser) MisfitCandidates(request *Request) []*fleet.Host {
 	r := *request
@@ -85,7 +85,7 @@ func (c *Chooser) MisfitCandidates(request *Request) []*fleet.Host {
 	isSettled := slices.ContainsFunc(c.fleet.Hosts(), func(h *fleet.Host) bool { return hasTried(h) && c.MayRun(&r, h) })
 	hosts := slices.DeleteFunc(c.Candidates(&r), func(h *fleet.Host) bool {
 		isNeeded := !isSettled || hasTried(h) || mayFit(h)
-		return !isNeeded || r.N > 0 && h.TriesLineOf(r.Parent)
+		return !isNeeded || h.TriesMisfit()
 	})
 	return least(hosts, func(h *fleet.Host) float64 { return 1 / (1 + float64(h.DiskSize())) })
 }
