@@ -385,14 +385,3 @@ func TestAMemberThatLiesIsBelievedWithinBounds(t *testing.T) {
 		t.Fatalf("after %d runs the liar still counts as %g times as fast", 20, gain)
 	}
 }
-
-func TestATaskForAMemberThatIsTooOldSaysSo(t *testing.T) {
-	d := newDesk(t, 1)
-	old := up(2, 1)
-	old.GetMemberUp().Rows[0].Version = "0.6.0"
-	d.apply(old, down(2, 1))
-	d.add(1, jobOn("web2"))
-	if got, want := d.Explain(d.now, d.task(1).Spec, tid(1)).Waits, "its hb 0.6.0 is too old"; !strings.Contains(got, want) {
-		t.Errorf("it waits because %q, want %q in that", got, want)
-	}
-}

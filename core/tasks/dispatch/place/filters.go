@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/tasks/dispatch/fleet"
 	"hb/core/wire"
@@ -78,7 +77,7 @@ func says(text string) func(pair) string { return func(pair) string { return tex
 // allFilters returns the filters in order. The first that rejects a host gives the reason that users see.
 func allFilters() []filter {
 	return []filter{
-		{NotUp, usable, pair.isNotUp, pair.stateText},
+		{NotUp, usable, pair.isNotUp, func(p pair) string { return p.h.State }},
 		{NotNamed, eligible, pair.isNotNamed, func(p pair) string { return "is not " + p.r.Spec.On }},
 		{Impaired, usable, pair.isImpaired, func(p pair) string { return p.h.Impaired }},
 		{Suspected, usable, pair.isSuspected, says("does not answer")},
@@ -148,15 +147,6 @@ func (p pair) lacksMemory() bool      { return !p.h.MemoryCovers(p.need) }
 func (p pair) exceedsPoolShare() bool { return p.h.ExceedsPoolShare(p.need) }
 func (p pair) lacksSlots() bool       { return p.h.Busy()+p.h.Width(p.need) > p.h.Slots() }
 func (p pair) isReserved() bool       { return p.c.reservationAgainst(p.r, p.h, p.need) != nil }
-
-// stateText returns the state of a host that is not up. The leader puts a member down whose hb is too old, although it answers.
-func (p pair) stateText() string {
-	row := p.h.Row.Row
-	if p.h.IsDown() && row.Version != "" && core.Features(row.Features) < core.FeaturesNow.Oldest() {
-		return "down, and its hb " + row.Version + " is too old for this cluster"
-	}
-	return p.h.State
-}
 
 func (p pair) failuresText() string {
 	return fmt.Sprintf("failed %d tasks of this job in a row", p.r.failuresOn(p.h).Failures)
