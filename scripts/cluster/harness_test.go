@@ -94,12 +94,19 @@ var loopbacks atomic.Int32
 func loopback(t testing.TB, count int) *cluster {
 	t.Helper()
 	c := &cluster{t: t}
-	pid, first := os.Getpid(), 10*int(loopbacks.Add(1)-1)
+	pid := os.Getpid()
+	number := int(loopbacks.Add(1) - 1)
+	octet := 64 + pid>>8&63
+	if number >= 20 { // watchedBy has the rest of the first network, and blockAddr has those from 128 on
+		octet += 128
+		number -= 20
+	}
+	first := 10 * number
 	if first+count > 254 {
 		t.Fatal("there are too many clusters on loopback for their addresses")
 	}
 	for i := range count {
-		n := c.add(fmt.Sprintf("n%d", i+1), fmt.Sprintf("127.%d.%d.%d:7117", 64+pid>>8&63, pid&255, first+i+1))
+		n := c.add(fmt.Sprintf("n%d", i+1), fmt.Sprintf("127.%d.%d.%d:7117", octet, pid&255, first+i+1))
 		if i > 0 {
 			n.Args = append(n.Args, "--seed", c.nodes[0].Addr)
 		}
