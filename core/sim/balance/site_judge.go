@@ -153,12 +153,8 @@ func clearlyFits(t *siteTask, m *machineState) bool {
 // failing judges a task that fails on a machine. Tasks fail here only for lack of room.
 func (j *judge) failing(t *siteTask, on *machineState) {
 	for _, m := range j.machines {
-		others := usage{}
-		if j.elapsed()-t.job.at > crowdedFor {
-			others = m.usageOf(func(other *siteTask) bool { return other.job != t.job })
-		}
 		room := m.disk.leastRoom(j.elapsed()-fullWithin-slack, j.elapsed())
-		if m != on && t.job.allows(m) && others.disk+t.bytes <= room {
+		if m != on && t.job.allows(m) && t.bytes <= room {
 			j.find(ruleRoom, "%d KiB of %v fail on %s, and fit on %s", t.bytes>>10, t.job, memberName(on.index), memberName(m.index))
 		}
 	}

@@ -39,8 +39,6 @@ const (
 
 	// fullWithin is how lately each other machine must have lacked room for a task that fails for lack of it.
 	fullWithin = 5 * time.Minute
-	// crowdedFor is how long a task waits for a disk that the files of other jobs fill.
-	crowdedFor = time.Hour
 	// A line moves after at most moveAfterRuns times what an idle machine needs for it, and at most maxMoves
 	// times under one leader.
 	moveAfterRuns = 3

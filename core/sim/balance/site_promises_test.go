@@ -31,7 +31,6 @@ func promises() []string {
 		fmt.Sprintf("at most %d members are kept", maxKept),
 		fmt.Sprintf("| %s, plus %d times as long as the larger task had waited, plus %d times the", span(keptInVain), keptWaits, keptRuns),
 		fmt.Sprintf("lacked room for such files within the last %s", span(fullWithin)),
-		fmt.Sprintf("the files of other jobs fill | for %s", span(crowdedFor)),
 		fmt.Sprintf("at the latest after %d times that time; under one leader, a line moves at most %d times", moveAfterRuns, maxMoves),
 	}
 }
