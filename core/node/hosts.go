@@ -47,8 +47,9 @@ func (h commitHost) Screen(c *wire.Command) {
 	case *wire.Command_Forget:
 		h.n.screenForget(c)
 	default:
-		h.n.locks.Accepted(c)
-		h.n.commit.Enqueue(c)
+		if h.n.commit.Enqueue(c) {
+			h.n.locks.Accepted(c)
+		}
 	}
 }
 

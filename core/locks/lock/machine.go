@@ -21,6 +21,8 @@ const (
 	// endAgain is when the end of a session is proposed anew: the log did not
 	// take it.
 	endAgain = 5 * time.Second
+	// requestPoll is how often an expiry looks whether the request that delays it has been applied.
+	requestPoll = 250 * time.Millisecond
 	// keepRelease is how long a release that got no answer is remembered. No queue holds one for so long.
 	keepRelease = 10 * time.Minute
 )
@@ -43,6 +45,8 @@ type Options struct {
 	Ledger func() *ledger.State
 	// Tickets numbers the requests for leases. If it is nil, they count from 1.
 	Tickets *ticket.Source
+	// Requested reports whether this leader has accepted a request for a session, and not yet applied it.
+	Requested func(Session) bool
 }
 
 // Event is what the node tells the machine.
@@ -246,6 +250,7 @@ func (m *Machine) Step(now core.Instant, ev Event) []Effect {
 			m.next = now
 		}
 	case Began:
+		delete(m.keeper.leases, ev.Session) // an earlier session of that ID may have ended in the same entry
 		if c := m.sessions[ev.Session]; c != nil {
 			c.began = ev.Fence
 		}

@@ -48,10 +48,15 @@ type outside struct {
 func newLab(nodes int, fatal func(format string, args ...any)) *lab {
 	l := &lab{fatal: fatal, now: core.Instant(time.Hour), state: ledger.New(core.ClusterID{1}, "test"), cut: map[int]bool{}, clients: map[uint64]*outside{}, fences: map[string]told{}}
 	for i := range nodes {
-		l.nodes = append(l.nodes, New(Options{Self: core.NodeID(i + 1), Ledger: func() *ledger.State { return l.state }}))
+		l.nodes = append(l.nodes, l.newMachine(core.NodeID(i+1)))
 	}
 	l.do(0, Led{})
 	return l
+}
+
+// newMachine returns the machine of a node. The lab's log applies each request at once.
+func (l *lab) newMachine(self core.NodeID) *Machine {
+	return New(Options{Self: self, Ledger: func() *ledger.State { return l.state }, Requested: func(Session) bool { return false }})
 }
 
 // do lets a node take a step and carries out what it wants.
@@ -277,7 +282,7 @@ func TestOnlyWhoLeadsRunsAsLeader(t *testing.T) {
 func TestASessionThatNobodyComesBackToIsEnded(t *testing.T) {
 	l := newLab(3, t.Fatalf)
 	c := l.open(1, "db", true)
-	l.nodes[1] = New(Options{Self: 2, Ledger: func() *ledger.State { return l.state }})
+	l.nodes[1] = l.newMachine(2)
 	l.do(1, Changed{})
 	l.pass(strayAfter - time.Second)
 	l.next++
@@ -288,7 +293,7 @@ func TestASessionThatNobodyComesBackToIsEnded(t *testing.T) {
 	if !has(back, l) || back.fence != c.fence {
 		t.Fatalf("whoever came back to its session is %+v", back)
 	}
-	l.nodes[1] = New(Options{Self: 2, Ledger: func() *ledger.State { return l.state }})
+	l.nodes[1] = l.newMachine(2)
 	l.do(1, Changed{})
 	l.pass(strayAfter + time.Second)
 	if len(l.state.Locks().All()) > 0 {
@@ -302,7 +307,7 @@ func TestToComeBackIsNoLease(t *testing.T) {
 	l.cut[1] = true
 	l.pass(core.Lease - time.Second)
 	l.cut[1] = false
-	l.nodes[1] = New(Options{Self: 2, Ledger: func() *ledger.State { return l.state }})
+	l.nodes[1] = l.newMachine(2)
 	l.leader = 2 // who does not lead, and renews nothing
 	l.do(1, Open{Client: 1, Session: l.clients[1].session, Name: "db", Wait: true})
 	l.pass(2 * time.Second)
@@ -346,7 +351,7 @@ func TestNoTwoHaveOneLock(t *testing.T) {
 
 // restart begins a node's machine anew; half of its clients come back.
 func (l *lab) restart(i int) {
-	l.nodes[i] = New(Options{Self: core.NodeID(i + 1), Ledger: func() *ledger.State { return l.state }})
+	l.nodes[i] = l.newMachine(core.NodeID(i + 1))
 	if l.leader == i {
 		l.do(i, Led{})
 	}
@@ -376,7 +381,7 @@ func TestARestartedNodeKeepsThePromiseOfItsEarlierRun(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			l := newLab(3, t.Fatalf)
 			old, next := l.open(0, "", false), l.open(1, "", true)
-			l.nodes[0] = New(Options{Self: 1, Ledger: func() *ledger.State { return l.state }})
+			l.nodes[0] = l.newMachine(1)
 			l.do(0, Led{})
 			l.cut[0] = true // no renewal yet
 			l.do(0, Open{Client: 1, Session: old.session, Leader: true})
@@ -398,7 +403,7 @@ func TestARestartedNodeKeepsThePromiseOfItsEarlierRun(t *testing.T) {
 func TestAWaitersLeaseIsNoLeaseOfAHolder(t *testing.T) {
 	l := newLab(3, t.Fatalf)
 	c := l.open(1, "db", true)
-	m := New(Options{Self: 2, Ledger: func() *ledger.State { return l.state }})
+	m := l.newMachine(2)
 	for fence, want := range []bool{false, true} {
 		m.Step(l.now, Open{Client: 1, Session: c.session, Name: "db", Wait: true})
 		answer := Leased{ID: m.leases.Ask(l.now), Sessions: [][]byte{c.session[:]}, Fences: []uint64{uint64(fence) * uint64(c.fence)}}

@@ -82,7 +82,7 @@ func TestOnlyANewSessionNeedsNoQuestionAfterABriefWait(t *testing.T) {
 		waiter := l.open(1, "db", true)
 		l.pass(x.wait)
 		if x.returns { // its request finds the session, whose lease began earlier
-			l.nodes[1] = New(Options{Self: 2, Ledger: func() *ledger.State { return l.state }})
+			l.nodes[1] = l.newMachine(2)
 			l.do(1, Open{Client: 2, Session: waiter.session, Name: "db", Wait: true})
 		}
 		l.cut[1] = true

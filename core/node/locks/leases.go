@@ -28,38 +28,6 @@ func (p *Part) RenewLeases(from core.NodeID, ask *wire.LeaseAsk) (sessions [][]b
 	return sessions, fences
 }
 
-// Accepted reports a command that this leader is about to put into its log. A release then ends
-// the renewals of its session, because the proposer may forget the release in a restart.
-func (p *Part) Accepted(c *wire.Command) {
-	if session, ok := releasedBy(c); ok {
-		p.ending[session] = p.view.Log().Term()
-	}
-}
-
-// Settled reports that a command has been applied or dropped.
-func (p *Part) Settled(c *wire.Command) {
-	if session, ok := releasedBy(c); ok {
-		delete(p.ending, session)
-	}
-}
-
-// releasedBy returns the session that c releases, if any.
-func releasedBy(c *wire.Command) (lock.Session, bool) {
-	id := c.GetReleaseLock().GetSession()
-	if len(id) != len(lock.Session{}) {
-		return lock.Session{}, false
-	}
-	return lock.Session(id), true
-}
-
-func (p *Part) isEnding(id []byte) bool {
-	if len(id) != len(lock.Session{}) {
-		return false
-	}
-	term, ok := p.ending[lock.Session(id)]
-	return ok && term == p.view.Log().Term()
-}
-
 // HandleLeaseGiven extends the leases that the leader has renewed in answer to AskLease.
 func (p *Part) HandleLeaseGiven(given *wire.LeaseGiven) {
 	p.step(lock.Leased{ID: given.Id, Sessions: given.Locks, Fences: given.LockFences})

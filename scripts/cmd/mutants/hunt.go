@@ -234,6 +234,11 @@ var huntBugs = []bug{
 		"if p.isEnding(id) || ",
 		"if ",
 	}}}, "core/node/locks.TestALeaderRenewsNoSessionWhoseReleaseItHasAccepted"},
+	{mutant{"scene: an expiry follows a new request", []change{{
+		"core/locks/lock/lease.go",
+		"case m.opt.Requested(id):",
+		"case false:",
+	}}}, "core/node/locks.TestAnExpiryDoesNotFollowARequestThatBeginsTheSessionAgain"},
 	{mutant{"scene: no ping after a short outage", []change{{
 		"core/membership/detect/swim/gates.go",
 		"if p.ask == core.Never && s.deafSince(p.sent) {",
