@@ -100,6 +100,7 @@ func TestSitesThatHaveShownAFault(t *testing.T) {
 		{"a line does not fail while another disk has room", []uint64{3001593}},
 		{"lines that fit nowhere do not hold a member back from the others", []uint64{7001026}},
 		{"the reservation of a lower priority does not hold up that of a higher", []uint64{7002121}},
+		{"a task does not wait for the memory of a member whose disk has refused it", []uint64{9000590}},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {

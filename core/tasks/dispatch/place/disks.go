@@ -44,6 +44,11 @@ func (c *Chooser) ForgetRefusals(now core.Instant) {
 	maps.DeleteFunc(c.refusals, func(_ refusal, until core.Instant) bool { return now >= until })
 }
 
+// hasRefused reports whether a host has lately had no room for a task, although no older task had files there.
+func (c *Chooser) hasRefused(now core.Instant, id core.TaskID, h *fleet.Host) bool {
+	return now < c.refusals[refusal{id, h.ID}]
+}
+
 func (p pair) lacksDisk() bool {
 	return p.r.fullDisks && p.r.Target == 0 && !p.h.DiskFits(p.r.now, p.r.Payload)
 }
@@ -97,6 +102,6 @@ func (c *Chooser) HasRoomElsewhere(now core.Instant, run *fleet.Run) bool {
 	}
 	return slices.ContainsFunc(c.fleet.Hosts(), func(h *fleet.Host) bool {
 		mayFit := h != run.Host && run.Payload.MinBytes <= h.DiskSize()
-		return mayFit && c.mayRunButForDisk(run.Spec, h) && now >= c.refusals[refusal{run.Task, h.ID}]
+		return mayFit && c.mayRunButForDisk(run.Spec, h) && !c.hasRefused(now, run.Task, h)
 	})
 }

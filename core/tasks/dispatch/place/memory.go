@@ -58,7 +58,7 @@ func (c *Chooser) hostsWithMemory(r *Request) []*fleet.Host {
 		if h.IsUnmeasured(r.now) {
 			return r.suits(h)
 		}
-		if !h.Usable() || h.IsShortFor(r.Spec) {
+		if !h.Usable() || h.IsShortFor(r.Spec) || c.hasRefused(r.now, r.ID, h) {
 			return false
 		}
 		reason := c.Objection(r, h)
