@@ -47,12 +47,13 @@ func (d *daemon) measure(p *pace) {
 // measureDisk measures the room for the files of tasks whenever that is due, and reports each change to the node.
 func (d *daemon) measureDisk(due <-chan struct{}) {
 	gauge := d.NewRoomGauge(d.results.NewCounter())
-	var last *uint64
+	var last *node.DiskMeasured
 	for range due {
-		bytes, err := gauge.Measure()
-		if err == nil && (last == nil || bytes != *last) {
-			last = &bytes
-			d.queue.tell(node.DiskMeasured{Bytes: bytes})
+		bytes, removed, err := gauge.Measure()
+		measured := node.DiskMeasured{Bytes: bytes, Removed: removed}
+		if err == nil && (last == nil || measured != *last) {
+			last = &measured
+			d.queue.tell(measured)
 		}
 	}
 }

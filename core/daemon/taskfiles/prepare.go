@@ -142,8 +142,10 @@ func (m *Manager) unpack(ctx context.Context, a Attempt, from source) error {
 	if err != nil {
 		m.Spares.Recall(a.Fence)
 		m.Vacate(a.Fence, false)
+		return err
 	}
-	return err
+	m.footprint.complete(a.Fence)
+	return nil
 }
 
 // fill makes the directory of an attempt, with its files. It leaves the log's reserve of blocks and inodes free.

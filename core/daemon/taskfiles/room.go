@@ -1,12 +1,15 @@
 package taskfiles
 
 import (
+	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"hb/core"
 	"hb/core/files/space"
+	"hb/core/tasks/stored"
 	"hb/core/tasks/workdir"
 )
 
@@ -19,12 +22,16 @@ const (
 	uncountedFor = time.Minute
 	// countRest is how many times as long as a count of the results took the next one waits.
 	countRest = 100
+	// lookEvery is the shortest time between two looks at what tasks have kept of their files.
+	lookEvery = 10 * time.Second
 )
 
 // A footprint counts the bytes of the files that attempts were given. It is safe for concurrent use.
 type footprint struct {
 	mu       sync.Mutex
 	attempts map[core.Fence]int64
+	// removed has the attempts whose files have all arrived, and how much less their directories took at the last look.
+	removed map[core.Fence]int64
 	// The attempts that have ended since rotated, and in the period before.
 	ended, endedBefore int64
 	rotated            time.Time
@@ -38,8 +45,43 @@ func (f *footprint) add(fence core.Fence, bytes int64) {
 	defer f.mu.Unlock()
 	if f.attempts == nil {
 		f.attempts = map[core.Fence]int64{}
+		f.removed = map[core.Fence]int64{}
 	}
 	f.attempts[fence] = bytes
+}
+
+// complete records that all files of an attempt have arrived.
+func (f *footprint) complete(fence core.Fence) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.attempts[fence] > 0 {
+		f.removed[fence] = 0
+	}
+}
+
+// look finds out how much of their files the tasks have removed. It does not hold the lock while it calls dirBytes.
+func (f *footprint) look(dirBytes func(core.Fence) (int64, error)) {
+	f.mu.Lock()
+	fences := slices.Collect(maps.Keys(f.removed))
+	f.mu.Unlock()
+	for _, fence := range fences {
+		kept, err := dirBytes(fence)
+		f.mu.Lock()
+		if _, isPresent := f.removed[fence]; isPresent && err == nil {
+			f.removed[fence] = max(0, f.attempts[fence]-kept)
+		}
+		f.mu.Unlock()
+	}
+}
+
+// removedBytes returns how much of the files of the present attempts their tasks have removed.
+func (f *footprint) removedBytes() (total int64) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for _, bytes := range f.removed {
+		total += bytes
+	}
+	return total
 }
 
 // remove forgets an attempt. If its files stay, they count as results that could be deleted.
@@ -47,10 +89,11 @@ func (f *footprint) remove(fence core.Fence, filesStay bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if filesStay {
-		f.ended += f.attempts[fence]
+		f.ended += f.attempts[fence] - f.removed[fence]
 		f.ends.Add(1)
 	}
 	delete(f.attempts, fence)
+	delete(f.removed, fence)
 }
 
 // bytes returns the size of the files of all present attempts, and of those that have lately ended.
@@ -76,7 +119,9 @@ func (m *Manager) Vacate(fence core.Fence, filesStay bool) { m.footprint.remove(
 type RoomGauge struct {
 	usage        func() (space.Usage, error)
 	countResults func() (space.Amount, bool)
+	dirBytes     func(core.Fence) (int64, error)
 	footprint    *footprint
+	nextLook     time.Time
 
 	// The last count has found results, when so much was free and so many attempts had ended.
 	isCounted bool
@@ -95,14 +140,19 @@ func (m *Manager) NewRoomGauge(countResults func() (space.Amount, bool)) *RoomGa
 		}
 		return space.Of(m.o.DataDir)
 	}
-	return &RoomGauge{usage: usage, countResults: countResults, footprint: &m.footprint}
+	dirBytes := func(fence core.Fence) (int64, error) { return stored.DirBytes(m.o.DataDir, fence) }
+	return &RoomGauge{usage: usage, countResults: countResults, dirBytes: dirBytes, footprint: &m.footprint}
 }
 
-// Measure returns the bytes for wire.DiskRoom. It blocks while the file system hangs.
-func (g *RoomGauge) Measure() (uint64, error) {
+// Measure returns the figures for wire.DiskRoom. It blocks while the file system hangs.
+func (g *RoomGauge) Measure() (total, removed uint64, err error) {
+	if began := time.Now(); !began.Before(g.nextLook) {
+		g.footprint.look(g.dirBytes)
+		g.nextLook = began.Add(max(lookEvery, countRest*time.Since(began)))
+	}
 	usage, err := g.usage()
 	if err != nil {
-		return 0, err
+		return 0, 0, err
 	}
 	now := time.Now()
 	// Results come from the attempts that end here, and from other machines.
@@ -117,7 +167,9 @@ func (g *RoomGauge) Measure() (uint64, error) {
 	}
 	without := g.results
 	without.Bytes += g.footprint.bytes(now)
-	return roomOf(usage, without), nil
+	total = roomOf(usage, without)
+	without.Bytes -= min(without.Bytes, g.footprint.removedBytes())
+	return total, total - roomOf(usage, without), nil
 }
 
 // roomOf returns how many bytes beyond the reserve would be free without the given files.

@@ -5,6 +5,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"hb/core"
 	"hb/core/files/space"
 )
 
@@ -56,7 +57,7 @@ func TestNewResultsCountAsRoomAtTheNextMeasurement(t *testing.T) {
 		}
 		want := func(when string, room uint64, wantCounts int) {
 			t.Helper()
-			if got, err := g.Measure(); got != room || err != nil || counts != wantCounts {
+			if got, _, err := g.Measure(); got != room || err != nil || counts != wantCounts {
 				t.Errorf("%s: %d bytes (%v) after %d counts, want %d after %d", when, got, err, counts, room, wantCounts)
 			}
 		}
@@ -70,5 +71,34 @@ func TestNewResultsCountAsRoomAtTheNextMeasurement(t *testing.T) {
 		usage.Free.Bytes = 200
 		results.Bytes = 800
 		want("when a copy has arrived", 900, 4)
+	})
+}
+
+func TestFilesThatATaskHasRemovedAreNoRoomToCome(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		usage := space.Usage{Total: space.Amount{Bytes: 2000}, Free: space.Amount{Bytes: 1000}}
+		var kept int64
+		g := &RoomGauge{footprint: &footprint{}}
+		g.usage = func() (space.Usage, error) { return usage, nil }
+		g.countResults = func() (space.Amount, bool) { return space.Amount{}, true }
+		g.dirBytes = func(core.Fence) (int64, error) { return kept, nil }
+		want := func(when string, wantTotal, wantRemoved uint64) {
+			t.Helper()
+			time.Sleep(lookEvery)
+			if total, removed, err := g.Measure(); total != wantTotal || removed != wantRemoved || err != nil {
+				t.Errorf("%s: got %d and %d (%v), want %d and %d", when, total, removed, err, wantTotal, wantRemoved)
+			}
+		}
+		g.footprint.add(1, 400)
+		want("while the files arrive", 1300, 0)
+		g.footprint.complete(1)
+		kept = 400
+		usage.Free.Bytes = 600
+		want("when they are there", 900, 0)
+		kept = 100
+		usage.Free.Bytes = 900
+		want("when the task has removed most", 1200, 300)
+		g.footprint.remove(1, true)
+		want("when it has ended", 900, 0)
 	})
 }

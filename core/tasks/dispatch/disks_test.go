@@ -13,7 +13,15 @@ import (
 
 // hasDisk has a member report its attempts, and so much room for files.
 func (d *desk) hasDisk(node core.NodeID, bytes uint64) {
-	held := Held{Node: node, Instance: 1, Disk: &wire.DiskRoom{TotalBytes: bytes}}
+	d.reportDisk(node, &wire.DiskRoom{TotalBytes: bytes})
+}
+
+// reportDisk is like hasDisk. The member also says that the attempts of the given tasks run.
+func (d *desk) reportDisk(node core.NodeID, room *wire.DiskRoom, running ...int) {
+	held := Held{Node: node, Instance: 1, Disk: room, Begun: map[core.Fence]core.Instant{}}
+	for _, n := range running {
+		held.Begun[d.fence(n)] = d.now
+	}
 	for _, t := range d.state.OpenOn(node) {
 		held.Fences = append(held.Fences, core.Fence(ledger.OpenAttempt(t).Fence))
 	}
@@ -137,6 +145,15 @@ func TestATaskThatFitsNowhereStaysWithTheLargestDiskWhichMayFailIt(t *testing.T)
 	}
 }
 
+func TestNoTaskWaitsForRoomThatAServiceHasAlreadyGivenUp(t *testing.T) {
+	d := diskDesk(t, 4, 100)
+	d.wantPlaced(1, withFiles(40), 1)
+	d.reportDisk(1, &wire.DiskRoom{TotalBytes: 65, RemovedBytes: 40}, 1)
+	d.wantPlaced(2, withFiles(30), 1) // it is tried, so that it can fail
+	d.wantPlaced(3, withFiles(25), 1)
+	d.wantPlaced(4, withFiles(1), 0)
+}
+
 func TestATryKeepsNoRoomFromFilesThatFit(t *testing.T) {
 	d := diskDesk(t, 4, 100)
 	d.add(1, sending(0, 900, 900, 900))
@@ -198,7 +215,7 @@ func TestTheReasonOfATaskWithoutRoomNamesTheBytes(t *testing.T) {
 	d := diskDesk(t, 4, 5<<20)
 	d.wantPlaced(2, withFiles(3<<20), 1)
 	d.wantPlaced(1, withFiles(4<<20), 0)
-	want := "web1 has room on its disk for 2M, and the files take 4M"
+	want := "web1 has room on its disk for 2M, and the files take 4M; it waits until other tasks with files have ended there"
 	if got := d.Explain(d.now, d.task(1).Spec, tid(1)).Waits; !strings.HasSuffix(got, want) {
 		t.Errorf("it waits because %q, want it to end in %q", got, want)
 	}

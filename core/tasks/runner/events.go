@@ -74,7 +74,7 @@ type (
 	}
 
 	// DiskMeasured says how many bytes the disk has for the files of all attempts; see wire.DiskRoom.
-	DiskMeasured struct{ Bytes uint64 }
+	DiskMeasured struct{ Bytes, Removed uint64 }
 
 	// ResultsSent answers SendResults: so many members have the results, or why none has.
 	ResultsSent struct {

@@ -192,7 +192,7 @@ func (m *Machine) Step(now core.Instant, ev Event) []Effect {
 	case Fetched:
 		m.fetched(now, ev)
 	case DiskMeasured:
-		m.diskMeasured(now, ev.Bytes)
+		m.diskMeasured(now, ev)
 	case ResultsSent:
 		m.resultsSent(now, ev)
 	case Resized:

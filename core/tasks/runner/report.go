@@ -158,6 +158,6 @@ func (m *Machine) sayHeld(now core.Instant) {
 	} else if now < m.disk.repeatUntil {
 		m.heldDue = now.Add(diskRepeatEvery)
 	}
-	m.disk.reported = held.Disk.GetTotalBytes()
+	m.disk.reported = held.Disk
 	m.put(held)
 }

@@ -169,6 +169,12 @@ func Has(dataDir string, f core.Fence) bool {
 	return false
 }
 
+// DirBytes returns the space that the directory of an attempt takes. It fails if it cannot see all of that.
+func DirBytes(dataDir string, f core.Fence) (bytes int64, err error) {
+	err = workdir.Walk(workdir.Path(dataDir, f), func(e workdir.Entry) { bytes += usage(e, false).Bytes })
+	return bytes, err
+}
+
 // usageBelow returns what a directory takes with all in it, as far as that can be seen.
 func usageBelow(path string, dir fs.FileInfo, tmpfs bool) Result {
 	all := usage(dir, tmpfs)

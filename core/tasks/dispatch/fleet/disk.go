@@ -26,23 +26,26 @@ type disk struct {
 // ReportDisk records the room that a runner reports, which may be nil.
 func (h *Host) ReportDisk(room *wire.DiskRoom) { h.disk.report = room }
 
-// DiskSize returns how many bytes the host has reported for the files of all its tasks. Without a report, any files may fit.
+// DiskSize returns how many bytes the host will have for files when its tasks have ended. Without a report, any files may fit.
 func (h *Host) DiskSize() uint64 {
 	if h.disk.report == nil {
 		return math.MaxUint64
 	}
-	return h.disk.report.TotalBytes
+	return h.disk.report.IdleBytes()
 }
+
+// diskTotal returns DiskSize and what the host's tasks have removed of their files, since diskTaken counts that, too.
+func (h *Host) diskTotal() uint64 { return max(h.DiskSize(), h.disk.report.GetTotalBytes()) }
 
 // IsTooSmallFor reports whether the host will have no room for some files even when its tasks have ended.
 func (h *Host) IsTooSmallFor(p task.Payload) bool { return p.Bytes > h.DiskSize() }
 
-// diskTaken returns how many bytes of DiskSize the files of the host's runs and plans take. Files for which the
+// diskTaken returns how many bytes of diskTotal the files of the host's runs and plans take. Files for which the
 // host is too small are only being tried, and take none.
 func (h *Host) diskTaken() (bytes uint64) {
 	for _, r := range h.Runs {
 		// A node that has restarted takes the files of its earlier attempts for those of other programs.
-		if !r.LackedRoom && r.Instance == h.Instance && !h.IsTooSmallFor(r.Payload) {
+		if !r.LackedRoom && r.Instance == h.Instance && r.Payload.Bytes <= h.diskTotal() && !h.isMisfit(r) {
 			bytes += r.Payload.Bytes
 		}
 	}
@@ -54,8 +57,14 @@ func (h *Host) diskTaken() (bytes uint64) {
 	return bytes
 }
 
-// DiskFree returns how many bytes of DiskSize are left for the files of a further task.
-func (h *Host) DiskFree() uint64 { return h.DiskSize() - min(h.DiskSize(), h.diskTaken()) }
+// isMisfit reports whether a run is only a try, because the host is too small for its files.
+func (h *Host) isMisfit(r *Run) bool { return !r.Started && h.IsTooSmallFor(r.Payload) }
+
+// DiskFree returns how many bytes are left for the files of a further task.
+func (h *Host) DiskFree() uint64 {
+	total := h.diskTotal()
+	return min(h.DiskSize(), total-min(total, h.diskTaken()))
+}
 
 // DiskFits reports whether the host has room for some files, both by its report and by its last refusal.
 func (h *Host) DiskFits(now core.Instant, p task.Payload) bool {
@@ -65,7 +74,7 @@ func (h *Host) DiskFits(now core.Instant, p task.Payload) bool {
 
 // TriesMisfit reports whether the host has a task although it is too small for the task's files.
 func (h *Host) TriesMisfit() bool {
-	return slices.ContainsFunc(h.Runs, func(r *Run) bool { return h.IsTooSmallFor(r.Payload) }) ||
+	return slices.ContainsFunc(h.Runs, h.isMisfit) ||
 		slices.ContainsFunc(h.Plans, func(p *Plan) bool { return h.IsTooSmallFor(p.Payload) })
 }
 
