@@ -84,7 +84,7 @@ func TestFilesThatATaskHasRemovedAreNoRoomToCome(t *testing.T) {
 		g.dirBytes = func(core.Fence) (int64, error) { return kept, nil }
 		want := func(when string, wantTotal, wantRemoved uint64) {
 			t.Helper()
-			time.Sleep(lookEvery)
+			synctest.Sleep(lookEvery)
 			if total, removed, err := g.Measure(); total != wantTotal || removed != wantRemoved || err != nil {
 				t.Errorf("%s: got %d and %d (%v), want %d and %d", when, total, removed, err, wantTotal, wantRemoved)
 			}

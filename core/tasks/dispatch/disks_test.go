@@ -18,9 +18,9 @@ func (d *desk) hasDisk(node core.NodeID, bytes uint64) {
 
 // reportDisk is like hasDisk. The member also says that the attempts of the given tasks run.
 func (d *desk) reportDisk(node core.NodeID, room *wire.DiskRoom, running ...int) {
-	held := Held{Node: node, Instance: 1, Disk: room, Begun: map[core.Fence]core.Instant{}}
+	held := Held{Node: node, Instance: 1, Disk: room, Begun: map[core.Fence]int64{}}
 	for _, n := range running {
-		held.Begun[d.fence(n)] = d.now
+		held.Begun[d.fence(n)] = 0
 	}
 	for _, t := range d.state.OpenOn(node) {
 		held.Fences = append(held.Fences, core.Fence(ledger.OpenAttempt(t).Fence))
