@@ -72,6 +72,9 @@ func (h *Host) DiskFits(now core.Instant, p task.Payload) bool {
 	return !isRefused && p.Bytes <= h.DiskFree()
 }
 
+// HasPausedSince reports whether a refusal has counted for more than the host's report at some time after since.
+func (h *Host) HasPausedSince(since core.Instant) bool { return h.disk.pausedUntil > max(0, since) }
+
 // TriesMisfit reports whether the host has a task although it is too small for the task's files.
 func (h *Host) TriesMisfit() bool {
 	return slices.ContainsFunc(h.Runs, h.isMisfit) ||
