@@ -296,6 +296,9 @@ func (m *Machine) noteMemoryWait(now core.Instant, l *queue.Lane, r *place.Reque
 		if h.IsUnmeasured(now) {
 			m.passAgainAt(h.Arrived.Add(fleet.ReportWait))
 		}
+		if h.HasOldLoad(now) {
+			m.passAgainAt(h.Arrived.Add(fleet.LoadDelay))
+		}
 	}
 }
 

@@ -15,7 +15,7 @@ import (
 // crampedDesk leads web1, on which other programs leave 1 GiB, and web2, where task 9 has 4 of the 7 that they leave.
 func crampedDesk(t *testing.T) *desk {
 	d := stocked(t, "mem=16G", "mem=16G")
-	d.after(time.Second)
+	d.after(fleet.LoadDelay)
 	d.hasFree(1, 8, 1)
 	d.hasFree(2, 8, 7)
 	d.wantPlaced(9, d.needing("mem=4G"), 2)
@@ -116,6 +116,30 @@ func TestANewLeaderWaitsForReportsAndContinuesTheWait(t *testing.T) {
 	d.wantOn(1, 0)
 	d.pass(2 * time.Second)
 	d.wantOn(1, 1)
+}
+
+func TestANewLeaderDoubtsALoadThatShowsTooLittleMemory(t *testing.T) {
+	for name, test := range map[string]struct {
+		then    func(*desk)
+		isShort bool
+	}{
+		"the runner has more":   {func(d *desk) { d.reportRoomOn(1, 7) }, false},
+		"the runner agrees":     {func(d *desk) { d.reportRoomOn(1, 1) }, true},
+		"a later load has more": {func(d *desk) { d.hasFree(1, 8, 7) }, false},
+		"no report arrives":     {func(d *desk) { d.pass(fleet.LoadDelay) }, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := stocked(t, "mem=16G")
+			d.do(Led{})
+			d.hasFree(1, 8, 1)
+			d.wantPlaced(1, d.needing("mem=4G"), 0)
+			test.then(d)
+			d.wantOn(1, 1)
+			if got := ledger.OpenAttempt(d.task(1)).MemoryShort; got != test.isShort {
+				t.Errorf("MemoryShort is %v, want %v", got, test.isShort)
+			}
+		})
+	}
 }
 
 func TestAMemberThatNeverReportsGetsTasksAfterAll(t *testing.T) {

@@ -101,6 +101,8 @@ func TestSitesThatHaveShownAFault(t *testing.T) {
 		{"lines that fit nowhere do not hold a member back from the others", []uint64{7001026}},
 		{"the reservation of a lower priority does not hold up that of a higher", []uint64{7002121}},
 		{"a task does not wait for the memory of a member whose disk has refused it", []uint64{9000590}},
+		{"large lines do not move to a member that has reported too much room", []uint64{10001485}},
+		{"a new leader does not take an old load for a lack of memory", []uint64{10002514}},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {

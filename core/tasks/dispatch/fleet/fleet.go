@@ -136,6 +136,7 @@ func (f *Fleet) setRow(now core.Instant, row *wire.Agreed) *Host {
 	if instance := core.Instance(row.Row.Instance); instance != h.Instance {
 		h.Instance = instance
 		h.Known = false
+		h.RunnerReported = false
 		h.Suspected = false
 	}
 	if f.Restarted(h) {

@@ -27,6 +27,8 @@ type Host struct {
 	Load  core.Load
 	Known bool
 	Speed *estimate.Member
+	// RunnerReported says that its runner has told this leader which attempts it has.
+	RunnerReported bool
 
 	// Each of these three keeps new work from a host that is up. Suspected says that it does not
 	// answer, and Impaired is the reason from core/links/health. Package grants sets Returning until it

@@ -18,6 +18,8 @@ const (
 	MemoryReportLife = 5 * time.Second
 	// ReportWait is how long the leader expects a host's first report.
 	ReportWait = 15 * time.Second
+	// LoadDelay is how long it takes until a change of a host's free memory shows in its load.
+	LoadDelay = 3 * time.Second
 )
 
 // A memoryReport is what a runner has last said about its memory. The zero value is no report.
@@ -102,6 +104,12 @@ func (h *Host) LacksOnlyFreeMemory(spec *wire.Spec) bool {
 // IsUnmeasured reports whether the leader expects to hear soon how much memory the host has free.
 func (h *Host) IsUnmeasured(now core.Instant) bool {
 	return !h.Known && h.IsUp() && now.Sub(h.Arrived) < ReportWait
+}
+
+// HasOldLoad reports whether a new leader has only the host's load, which may still count the memory of attempts
+// that have ended.
+func (h *Host) HasOldLoad(now core.Instant) bool {
+	return !h.RunnerReported && h.IsUp() && now.Sub(h.Arrived) < LoadDelay
 }
 
 // BytesText formats an amount of memory, or of room on a disk.

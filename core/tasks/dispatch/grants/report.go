@@ -46,7 +46,7 @@ type Report struct {
 // Reported handles a report of a host's runner.
 func (tr *Tracker) Reported(now core.Instant, h *fleet.Host, report Report) {
 	runner := tr.runnerOf(h)
-	runner.reported = true
+	h.RunnerReported = true
 	held := slices.Sorted(slices.Values(report.Fences))
 	sending := slices.Sorted(slices.Values(report.Sending))
 	for _, t := range tr.opt.Ledger().OpenOn(h.ID) {

@@ -123,7 +123,7 @@ func startBackoff(t *wire.Task, h *fleet.Host) time.Duration {
 // to this one. The attempt has probably been running for long. If the worker stays away, it is
 // called down, and loses its grants that way.
 func (tr *Tracker) awaitsWorker(g *Grant) bool {
-	return directory.IsWorker(g.Host.Row) && g.Granted <= tr.fleet.Led && !tr.runnerOf(g.Host).reported
+	return directory.IsWorker(g.Host.Row) && g.Granted <= tr.fleet.Led && !g.Host.RunnerReported
 }
 
 // downloads reports whether a machine must download something before it starts a task.

@@ -88,7 +88,6 @@ type Tracker struct {
 // A runner is what the tracker knows about the runner of one host.
 type runner struct {
 	instance  core.Instance
-	reported  bool // it has told this leader which attempts it has
 	missed    bool // it has not started an attempt, and has started none since
 	refusals  int  // attempts in a row that this instance has given back unasked
 	nextStray int  // see killStrays

@@ -55,7 +55,7 @@ func (c *Chooser) mayAwaitMemory(r *Request) bool {
 // have yet to report are among them.
 func (c *Chooser) hostsWithMemory(r *Request) []*fleet.Host {
 	return c.hostsThat(func(h *fleet.Host) bool {
-		if h.IsUnmeasured(r.now) {
+		if h.IsUnmeasured(r.now) || h.HasOldLoad(r.now) && h.IsShortFor(r.Spec) {
 			return r.suits(h)
 		}
 		if !h.Usable() || h.IsShortFor(r.Spec) || c.hasRefused(r.now, r.ID, h) {
