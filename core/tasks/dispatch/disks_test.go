@@ -154,6 +154,27 @@ func TestNoTaskWaitsForRoomThatAServiceHasAlreadyGivenUp(t *testing.T) {
 	d.wantPlaced(4, withFiles(1), 0)
 }
 
+func TestATaskIsCrowdedOnlyByRunningTasksWithFilesWhereItMayRun(t *testing.T) {
+	d := diskDesk(t, 4, 100, 10)
+	room := &wire.DiskRoom{TotalBytes: 100}
+	want := func(when string, spec *wire.Spec, target core.NodeID, want bool) {
+		t.Helper()
+		if got := d.chooser.IsCrowded(spec, target); got != want {
+			t.Errorf("%s: got %v, want %v", when, got, want)
+		}
+	}
+	d.wantPlaced(1, jobOn("web1"), 1)
+	d.wantPlaced(2, withFiles(40), 1)
+	d.reportDisk(1, room, 1)
+	want("before the task with files runs", withFiles(900), 0, false)
+	d.reportDisk(1, room, 1, 2)
+	want("while it runs", withFiles(900), 0, true)
+	want("for an element on another member", withFiles(900), 2, false)
+	want("with --on another member", jobOn("web2"), 0, false)
+	d.succeed(2)
+	want("when it has ended", withFiles(900), 0, false)
+}
+
 func TestATryKeepsNoRoomFromFilesThatFit(t *testing.T) {
 	d := diskDesk(t, 4, 100)
 	d.add(1, sending(0, 900, 900, 900))

@@ -74,6 +74,7 @@ type attempt struct {
 	lacksRoom     bool     // its files do not fit on the disk
 	awaits        []uint64 // see Fetched.Awaits
 	roomElsewhere bool     // see wire.Grant
+	crowded       bool     // likewise
 
 	handsOver bool         // its results go to the members before it counts as ended
 	stopBy    core.Instant // if its cause is byStop: when the node will end
@@ -132,6 +133,7 @@ func (m *Machine) granted(now core.Instant, g *wire.Grant, uptime time.Duration)
 	a := &attempt{fence: f, task: task, n: g.Attempt, spec: g.Spec, has: g.Has, reserve: g.Reserve, phase: waiting, process: &wire.Started{Fence: g.Fence}}
 	a.key = g.LocalKey
 	a.roomElsewhere = g.RoomElsewhere
+	a.crowded = g.Crowded
 	m.killRivals(now, a)
 	if a.reboots() {
 		a.boot = m.opt.Boot

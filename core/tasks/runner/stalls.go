@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"strings"
+	"time"
 
 	"hb/core"
 	"hb/core/wire"
@@ -11,12 +12,16 @@ import (
 
 // This file decides what becomes of an attempt whose files do not fit on the disk.
 
+// settleTime is how long the room of tasks that have ended may take to come free.
+const settleTime = time.Minute
+
 // stalls holds the jobs whose attempts find no room on this machine, by jobOf.
 type stalls map[string]*stall
 
 // A stall is a period in which no attempt of a job has found room.
 type stall struct {
 	since, last core.Instant // its first and its latest refusal
+	settled     core.Instant // settleTime after the latest refusal of a crowded attempt
 }
 
 // jobOf returns a key that the elements of one task share.
@@ -25,23 +30,36 @@ func jobOf(s *wire.Spec) string {
 	return strings.Join([]string{s.GetBy(), s.GetName(), blobs}, "\x00")
 }
 
-// overdue reports whether an attempt's job has found no room for core.DiskStall.
+// overdue reports whether an attempt's job has found no room for too long.
 func (s stalls) overdue(now core.Instant, a *attempt) bool {
 	if len(s) == 0 {
 		return false
 	}
 	job := s[jobOf(a.spec)]
-	return job != nil && now.Sub(job.last) < core.DiskStall && now.Sub(job.since) >= core.DiskStall
+	return job != nil && now.Sub(job.last) < core.DiskStall && now.Sub(job.since) >= job.limit(now)
 }
 
-// refuse records that an attempt has found no room.
-func (s stalls) refuse(now core.Instant, a *attempt) {
+// limit returns how long a stall may last.
+func (s *stall) limit(now core.Instant) time.Duration {
+	if now < s.settled {
+		return core.CrowdedDiskStall
+	}
+	return core.DiskStall
+}
+
+// refuse records that an attempt has found no room, and returns its job's stall.
+func (s stalls) refuse(now core.Instant, a *attempt) *stall {
 	maps.DeleteFunc(s, func(_ string, job *stall) bool { return now.Sub(job.last) >= core.DiskStall })
 	key := jobOf(a.spec)
 	if s[key] == nil {
 		s[key] = &stall{since: now}
 	}
-	s[key].last = now
+	job := s[key]
+	job.last = now
+	if a.crowded {
+		job.settled = now.Add(settleTime)
+	}
+	return job
 }
 
 // end records that an attempt has found room.
@@ -54,8 +72,7 @@ func (s stalls) end(a *attempt) {
 // lackedRoom gives back an attempt whose files do not fit, or fails it if that has lasted too long and
 // the leader knows of no other machine that may have room.
 func (m *Machine) lackedRoom(now core.Instant, a *attempt, shortage string) {
-	limit := core.FormatDuration(core.DiskStall)
-	m.stalls.refuse(now, a)
+	limit := core.FormatDuration(m.stalls.refuse(now, a).limit(now))
 	if m.stalls.overdue(now, a) && !a.roomElsewhere {
 		a.fetching = false
 		why := fmt.Sprintf("its files have not fit on this member for %s: %s", limit, shortage)

@@ -55,6 +55,28 @@ func TestAJobWithoutRoomFailsAfterTenMinutes(t *testing.T) {
 	}
 }
 
+func TestAJobWaitsLongerForRoomWhileOtherTasksWithFilesRun(t *testing.T) {
+	for _, test := range []struct{ crowdedFor, failsAfter time.Duration }{
+		{5 * time.Minute, 10 * time.Minute},
+		{30 * time.Minute, 31 * time.Minute},
+		{2 * time.Hour, time.Hour},
+	} {
+		b := newBench(t, 8)
+		began := b.now
+		for fence := 1; b.now.Sub(began) < 3*time.Hour; fence++ {
+			g := grantWithFiles(1, fence)
+			g.Crowded = b.now.Sub(began) <= test.crowdedFor
+			if b.failsForRoom(g) {
+				break
+			}
+			b.now = b.now.Add(30 * time.Second)
+		}
+		if got := b.now.Sub(began); got != test.failsAfter {
+			t.Errorf("beside other tasks for %v, it fails after %v, want %v", test.crowdedFor, got, test.failsAfter)
+		}
+	}
+}
+
 func TestATaskDoesNotFailWhileAnotherMachineMayHaveRoom(t *testing.T) {
 	b := newBench(t, 8)
 	for fence := 1; fence < 30; fence++ {

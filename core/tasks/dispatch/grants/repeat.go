@@ -72,6 +72,7 @@ func (tr *Tracker) sendGrant(now core.Instant, g *Grant) {
 		Reserve:       g.Extra,
 		LocalKey:      key,
 		RoomElsewhere: tr.opt.RoomElsewhere(now, g.Run),
+		Crowded:       g.Payload.Total() > 0 && tr.opt.Crowded(g.Spec, core.NodeID(t.Target)),
 	}})
 }
 

@@ -33,6 +33,8 @@ type Options struct {
 	PlannedElements func(parent core.TaskID) int
 	// RoomElsewhere returns the value of wire.Grant.RoomElsewhere for a run.
 	RoomElsewhere func(core.Instant, *fleet.Run) bool
+	// Crowded returns the value of wire.Grant.Crowded for a task with files. Target is as in wire.Task.
+	Crowded func(spec *wire.Spec, target core.NodeID) bool
 
 	// Emit receives the tracker's effects, in order.
 	Emit func(Effect)
