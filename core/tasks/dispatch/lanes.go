@@ -7,6 +7,7 @@ import (
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/tasks/dispatch/queue"
+	"hb/core/tasks/dispatch/task"
 	"hb/core/wire"
 )
 
@@ -18,8 +19,8 @@ const alertPoll = 500 * time.Millisecond
 // enqueue queues a task, unless it is queued already. A task with a delay is set aside until that ends.
 func (m *Machine) enqueue(now core.Instant, t *wire.Task) {
 	if t.NotBeforeNanos > m.opt.Wall() {
-		m.enqueueAt(t, now.Add(delayLeft(t, m.opt.Wall())))
-	} else if e := m.queue.Enter(t, now); e != nil {
+		m.enqueueAt(now, t, now.Add(delayLeft(t, m.opt.Wall())))
+	} else if e := m.enter(now, t, now); e != nil {
 		m.push(e)
 	}
 }
@@ -28,16 +29,27 @@ func (m *Machine) enqueue(now core.Instant, t *wire.Task) {
 func (m *Machine) enqueueAfter(now core.Instant, t *wire.Task, backOff time.Duration) {
 	isPaced := ledger.StepName(t) == "check" // by core/tasks/rolling
 	if backOff > 0 && !isPaced {
-		m.enqueueAt(t, now.Add(backOff))
+		m.enqueueAt(now, t, now.Add(backOff))
 	} else {
 		m.enqueue(now, t)
 	}
 }
 
-func (m *Machine) enqueueAt(t *wire.Task, at core.Instant) {
-	if e := m.queue.Enter(t, at); e != nil {
+func (m *Machine) enqueueAt(now core.Instant, t *wire.Task, at core.Instant) {
+	if e := m.enter(now, t, at); e != nil {
 		m.queue.SetAside(e, at)
 	}
+}
+
+// enter is like queue.Queue.Enter. A task that was given back has had no turn, so it does not yield to
+// higher priorities anew.
+func (m *Machine) enter(now core.Instant, t *wire.Task, since core.Instant) *queue.Entry {
+	e := m.queue.Enter(t, since)
+	if e != nil && task.WasOnlyGivenBack(t) {
+		waited := time.Duration(max(0, m.opt.Wall()-e.ReadyAt))
+		e.YieldsSince = max(m.fleet.Led, now.Add(-waited))
+	}
+	return e
 }
 
 // push puts an entry into its lane, which may be another than before. The task's reservations follow it.

@@ -103,6 +103,7 @@ func TestSitesThatHaveShownAFault(t *testing.T) {
 		{"a task does not wait for the memory of a member whose disk has refused it", []uint64{9000590}},
 		{"large lines do not move to a member that has reported too much room", []uint64{10001485}},
 		{"a new leader does not take an old load for a lack of memory", []uint64{10002514}},
+		{"a task that was given back does not yield to a higher priority anew", []uint64{11001676}},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {

@@ -31,6 +31,8 @@ type Info struct {
 	// Since is when this leader has queued the task. ReadyAt is the same by the log, in Unix nanoseconds.
 	Since   core.Instant
 	ReadyAt int64
+	// YieldsSince is from when tasks of a higher priority go first. It is before Since if the task was given back.
+	YieldsSince core.Instant
 	// Schedule and Origin are as in wire.Task.
 	Schedule, Origin string
 
@@ -53,20 +55,21 @@ type Info struct {
 // Describe returns the facts about a task that waits since the given time. The task need not be in the ledger.
 func Describe(l *ledger.State, t *wire.Task, since core.Instant) Info {
 	info := Info{
-		Order:    t.Order,
-		Spec:     t.Spec,
-		Since:    since,
-		ReadyAt:  ReadyAt(t),
-		Schedule: t.Schedule,
-		Origin:   t.Origin,
-		N:        t.N,
-		Target:   core.NodeID(t.Target),
-		Key:      KeyOf(t),
-		Series:   SeriesOf(l, t),
-		Payload:  PayloadOf(t),
-		Tried:    TriedOf(t),
-		Attempts: len(t.Attempts),
-		Retried:  t.Failures > 0,
+		Order:       t.Order,
+		Spec:        t.Spec,
+		Since:       since,
+		YieldsSince: since,
+		ReadyAt:     ReadyAt(t),
+		Schedule:    t.Schedule,
+		Origin:      t.Origin,
+		N:           t.N,
+		Target:      core.NodeID(t.Target),
+		Key:         KeyOf(t),
+		Series:      SeriesOf(l, t),
+		Payload:     PayloadOf(t),
+		Tried:       TriedOf(t),
+		Attempts:    len(t.Attempts),
+		Retried:     t.Failures > 0,
 	}
 	copy(info.ID[:], t.Id)
 	copy(info.Parent[:], t.Parent)
@@ -87,7 +90,7 @@ func (t *Info) Pinned() bool { return t.Spec.On != "" || t.Target != 0 }
 // YieldsTo reports whether a task of the given priority still goes before this one. It does until
 // this one has waited for as long as the difference is worth.
 func (t *Info) YieldsTo(now core.Instant, priority int32) bool {
-	return priority > t.Spec.Priority && now.Sub(t.Since) < HeadStart(priority-t.Spec.Priority)
+	return priority > t.Spec.Priority && now.Sub(t.YieldsSince) < HeadStart(priority-t.Spec.Priority)
 }
 
 // Seniority returns ReadyAt less the head start for the task's priority. The lowest goes first.
@@ -156,6 +159,12 @@ func WasGivenBack(t *wire.Task) bool {
 	}
 	last := t.Attempts[len(t.Attempts)-1]
 	return last.Result == nil && !last.Lost
+}
+
+// WasOnlyGivenBack reports whether a queued task has attempts, and each was given back before it started.
+func WasOnlyGivenBack(t *wire.Task) bool {
+	mayHaveRun := func(a *wire.Attempt) bool { return a.GivenBack == "" }
+	return len(t.Attempts) > 0 && !slices.ContainsFunc(t.Attempts, mayHaveRun)
 }
 
 // IsAlarm reports whether a task is a failure hook, or belongs to a schedule that waits for a
