@@ -2,10 +2,13 @@ package work
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/tasks/dispatch"
+	"hb/core/tasks/runner"
 	"hb/core/wire"
 )
 
@@ -39,10 +42,21 @@ func (p *Part) performDispatcher(f dispatch.Effect) {
 }
 
 // Led starts placing tasks.
-func (p *Part) Led() { p.StepDispatcher(dispatch.Led{}) }
+func (p *Part) Led() {
+	p.isPlacing = true
+	p.StepDispatcher(dispatch.Led{})
+	for _, id := range slices.Sorted(maps.Keys(p.early)) {
+		p.StepDispatcher(p.early[id])
+	}
+	clear(p.early)
+	p.StepRunner(runner.NewLeader{})
+}
 
 // Deposed stops placing tasks.
-func (p *Part) Deposed() { p.StepDispatcher(dispatch.Deposed{}) }
+func (p *Part) Deposed() {
+	p.isPlacing = false
+	p.StepDispatcher(dispatch.Deposed{})
+}
 
 // EntryApplied passes the outcomes of one entry to the dispatcher.
 func (p *Part) EntryApplied(outcomes []ledger.Outcome) {
@@ -93,11 +107,16 @@ func (p *Part) HandleRefused(from core.NodeID, r *wire.Refused) {
 
 // HandleRunning passes a runner's list of its attempts to the dispatcher.
 func (p *Part) HandleRunning(from core.NodeID, instance core.Instance, r *wire.Running) {
-	p.StepDispatcher(dispatch.Held{
+	held := dispatch.Held{
 		Node: from, Instance: instance, Memory: r.Memory, Disk: r.Disk,
 		Fences: fencesFromWire(r.Fences), Waiting: fencesFromWire(r.Waiting), ShortOfMemory: fencesFromWire(r.ShortOfMemory), Begun: startTimes(r.Begun, r.BegunNanos),
 		Stopping: r.Stopping, Ended: fencesFromWire(r.Ended), Sending: fencesFromWire(r.Sending), Failed: fencesFromWire(r.Failed),
-	})
+	}
+	if p.isPlacing {
+		p.StepDispatcher(held)
+	} else if p.view.Leader().ID == p.view.ID() {
+		p.early[from] = held
+	}
 }
 
 // AsksOnlyToStart reports whether ask is only for permits of hb exec. These need no confirmation that

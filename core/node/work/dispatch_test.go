@@ -157,6 +157,23 @@ func TestTheLeaderKnowsSinceWhenAttemptsRun(t *testing.T) {
 	}
 }
 
+func TestAReportFromBeforeTheFirstCommitOfALeaderCountsInThatTerm(t *testing.T) {
+	for _, isSameTerm := range []bool{true, false} {
+		f := newFixture(t, 1)
+		fence := f.grantTo(2)
+		f.part.Deposed()
+		f.part.HandleRunning(2, 1, &wire.Running{Fences: []uint64{fence}, Begun: []uint64{fence}, BegunNanos: []int64{42}})
+		if !isSameTerm {
+			f.part.Resend()
+		}
+		f.part.Led()
+		body, _ := f.Answer(f.ask(work.GetRuns{Tasks: []core.TaskID{task}}))
+		if got := body.(work.RunsView)[core.Fence(fence)] == 42; got != isSameTerm {
+			t.Errorf("the report counts = %v, want %v", got, isSameTerm)
+		}
+	}
+}
+
 func TestAFollowerAsksTheLeaderWhichAttemptsRun(t *testing.T) {
 	f := newFixture(t, 2)
 	id := f.ask(work.GetRuns{Tasks: []core.TaskID{task}})

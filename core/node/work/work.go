@@ -63,6 +63,9 @@ type Part struct {
 	dispatcher        *dispatch.Machine
 	dispatcherStepper part.Stepper[dispatch.Event, dispatch.Effect]
 	finishing         map[core.Fence]bool // attempts with an open proposal of their result
+	isPlacing         bool                // from Led until Deposed
+	// early has the reports that runners have sent between this node's election and Led. An idle runner repeats none.
+	early map[core.NodeID]dispatch.Held
 
 	orders  orders
 	offer   offerState
@@ -76,6 +79,7 @@ func New(env part.Env, host Host, o Options) *Part {
 	p := &Part{
 		view: env.View, out: env.Out, clients: env.Clients, commit: env.Commit, host: host,
 		finishing: map[core.Fence]bool{},
+		early:     map[core.NodeID]dispatch.Held{},
 		load:      loadState{slots: o.Slots, reported: core.Load{Slots: uint16(o.Slots)}, reportedAt: -core.Instant(cluster.LoadInterval)},
 		history:   loadHistory{peak: map[core.NodeID]uint16{}},
 	}
@@ -116,6 +120,7 @@ func (p *Part) Handle(id uint64, q Request) {
 
 // Resend repeats what a new leader must know of this node's attempts and load.
 func (p *Part) Resend() {
+	clear(p.early) // they are from an earlier term
 	p.StepRunner(runner.NewLeader{})
 	p.ReportLoad()
 }
