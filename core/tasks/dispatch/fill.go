@@ -121,6 +121,9 @@ func (p *pass) startOverdue() {
 		}
 		r := p.request(p.now, l, l.First())
 		h := p.choose(l, r).Host
+		if h == nil && p.chooser.FitsNowhere(r) { // a busy cluster has no slot left for its try, and only a try can fail it
+			h = p.chooser.Best(r, p.chooser.MisfitCandidates(r), p.opt.Rand)
+		}
 		if h == nil {
 			continue
 		}
