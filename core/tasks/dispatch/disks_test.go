@@ -8,6 +8,7 @@ import (
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/tasks/dispatch/fleet"
+	"hb/core/tasks/dispatch/queue"
 	"hb/core/wire"
 )
 
@@ -173,6 +174,27 @@ func TestATaskIsCrowdedOnlyByRunningTasksWithFilesWhereItMayRun(t *testing.T) {
 	want("with --on another member", jobOn("web2"), 0, false)
 	d.succeed(2)
 	want("when it has ended", withFiles(900), 0, false)
+	writer := jobOn("web1")
+	writer.Files = &wire.Blob{}
+	d.wantPlaced(3, writer, 1)
+	d.reportDisk(1, room, 1, 3)
+	want("beside a task that was sent nothing, but has a directory", withFiles(900), 0, true)
+}
+
+func TestATaskThatFitsNowhereIsTriedOnABusyMember(t *testing.T) {
+	d := diskDesk(t, 1, 100)
+	d.add(1, listBy("sam", 1000))
+	d.add(2, by("sue", withFiles(900)))
+	for tries := 1; tries <= 3; tries++ {
+		began := d.now
+		for d.on(2) == 0 && d.now.Sub(began) < time.Hour {
+			d.finishOldest(2 * time.Second)
+		}
+		if took := d.now.Sub(began); took < queue.Patience || took > 2*queue.Patience {
+			t.Fatalf("try %d began after %v, want soon after %v", tries, took, queue.Patience)
+		}
+		d.refuseOn(1, true)
+	}
 }
 
 func TestATryKeepsNoRoomFromFilesThatFit(t *testing.T) {

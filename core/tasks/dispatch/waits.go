@@ -106,11 +106,11 @@ func (m *Machine) diskText(r *place.Request, full []verdict) string {
 	best := slices.MaxFunc(full, func(a, b verdict) int { return cmp.Compare(a.host.DiskSize(), b.host.DiskSize()) })
 	text := "its files do not fit on any member now: " + best.host.Name + " " + best.text
 	if m.chooser.FitsNowhere(r) {
-		limit := core.DiskStall
+		limit := core.FormatDuration(core.DiskStall)
 		if m.chooser.IsCrowded(r.Spec, r.Target) {
-			limit = core.CrowdedDiskStall
+			limit += " to " + core.FormatDuration(core.CrowdedDiskStall)
 		}
-		return text + "; it fails if there is still no room " + core.FormatDuration(limit) + " after its first try"
+		return text + "; it fails if there is still no room " + limit + " after its first try"
 	}
 	if files := r.Payload.Bytes; files > best.host.DiskFree() && files <= best.host.DiskSize() {
 		text += "; it waits until other tasks with files have ended there"

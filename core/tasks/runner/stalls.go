@@ -12,16 +12,15 @@ import (
 
 // This file decides what becomes of an attempt whose files do not fit on the disk.
 
-// settleTime is how long the room of tasks that have ended may take to come free.
-const settleTime = time.Minute
-
 // stalls holds the jobs whose attempts find no room on this machine, by jobOf.
 type stalls map[string]*stall
 
 // A stall is a period in which no attempt of a job has found room.
 type stall struct {
 	since, last core.Instant // its first and its latest refusal
-	settled     core.Instant // settleTime after the latest refusal of a crowded attempt
+	// isCrowded says that the latest attempt was crowded, and wasCrowded the same of the one before. The first
+	// attempt after those only makes the node delete what the other tasks have left, which may take a while.
+	isCrowded, wasCrowded bool
 }
 
 // jobOf returns a key that the elements of one task share.
@@ -36,12 +35,12 @@ func (s stalls) overdue(now core.Instant, a *attempt) bool {
 		return false
 	}
 	job := s[jobOf(a.spec)]
-	return job != nil && now.Sub(job.last) < core.DiskStall && now.Sub(job.since) >= job.limit(now)
+	return job != nil && now.Sub(job.last) < core.DiskStall && now.Sub(job.since) >= job.limit()
 }
 
 // limit returns how long a stall may last.
-func (s *stall) limit(now core.Instant) time.Duration {
-	if now < s.settled {
+func (s *stall) limit() time.Duration {
+	if s.isCrowded || s.wasCrowded {
 		return core.CrowdedDiskStall
 	}
 	return core.DiskStall
@@ -56,9 +55,8 @@ func (s stalls) refuse(now core.Instant, a *attempt) *stall {
 	}
 	job := s[key]
 	job.last = now
-	if a.crowded {
-		job.settled = now.Add(settleTime)
-	}
+	job.wasCrowded = job.isCrowded
+	job.isCrowded = a.crowded
 	return job
 }
 
@@ -72,7 +70,7 @@ func (s stalls) end(a *attempt) {
 // lackedRoom gives back an attempt whose files do not fit, or fails it if that has lasted too long and
 // the leader knows of no other machine that may have room.
 func (m *Machine) lackedRoom(now core.Instant, a *attempt, shortage string) {
-	limit := core.FormatDuration(m.stalls.refuse(now, a).limit(now))
+	limit := core.FormatDuration(m.stalls.refuse(now, a).limit())
 	if m.stalls.overdue(now, a) && !a.roomElsewhere {
 		a.fetching = false
 		why := fmt.Sprintf("its files have not fit on this member for %s: %s", limit, shortage)
@@ -81,7 +79,7 @@ func (m *Machine) lackedRoom(now core.Instant, a *attempt, shortage string) {
 	}
 	why := "its files do not fit on this member: " + shortage
 	if !a.roomElsewhere {
-		why += "; it fails after " + limit + " without room"
+		why += "; it fails after at most " + limit + " without room"
 	}
 	a.lacksRoom = true
 	m.withdraw(a, why)

@@ -58,7 +58,7 @@ func TestAJobWithoutRoomFailsAfterTenMinutes(t *testing.T) {
 func TestAJobWaitsLongerForRoomWhileOtherTasksWithFilesRun(t *testing.T) {
 	for _, test := range []struct{ crowdedFor, failsAfter time.Duration }{
 		{5 * time.Minute, 10 * time.Minute},
-		{30 * time.Minute, 31 * time.Minute},
+		{30 * time.Minute, 34 * time.Minute}, // the second attempt after them
 		{2 * time.Hour, time.Hour},
 	} {
 		b := newBench(t, 8)
@@ -69,7 +69,7 @@ func TestAJobWaitsLongerForRoomWhileOtherTasksWithFilesRun(t *testing.T) {
 			if b.failsForRoom(g) {
 				break
 			}
-			b.now = b.now.Add(30 * time.Second)
+			b.now = b.now.Add(2 * time.Minute)
 		}
 		if got := b.now.Sub(began); got != test.failsAfter {
 			t.Errorf("beside other tasks for %v, it fails after %v, want %v", test.crowdedFor, got, test.failsAfter)

@@ -98,7 +98,7 @@ func (c *Chooser) MisfitCandidates(request *Request) []*fleet.Host {
 // IsCrowded reports whether other tasks with files run on a host that may run a task. No report says how
 // much room they will free, since they may have written more, or hold removed files open.
 func (c *Chooser) IsCrowded(spec *wire.Spec, target core.NodeID) bool {
-	hasFiles := func(run *fleet.Run) bool { return run.Started && run.Payload.Total() > 0 }
+	hasFiles := func(run *fleet.Run) bool { return run.Started && (run.Spec.Files != nil || run.Payload.Total() > 0) }
 	return slices.ContainsFunc(c.fleet.Hosts(), func(h *fleet.Host) bool {
 		isAllowed := target == 0 || target == h.ID
 		return isAllowed && slices.ContainsFunc(h.Runs, hasFiles) && c.mayRunButForDisk(spec, h)
