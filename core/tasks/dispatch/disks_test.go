@@ -182,18 +182,20 @@ func TestATaskIsCrowdedOnlyByRunningTasksWithFilesWhereItMayRun(t *testing.T) {
 }
 
 func TestATaskThatFitsNowhereIsTriedOnABusyMember(t *testing.T) {
-	d := diskDesk(t, 1, 100)
-	d.add(1, listBy("sam", 1000))
-	d.add(2, by("sue", withFiles(900)))
-	for tries := 1; tries <= 3; tries++ {
-		began := d.now
-		for d.on(2) == 0 && d.now.Sub(began) < time.Hour {
-			d.finishOldest(2 * time.Second)
+	for _, line := range []time.Duration{2 * time.Second, 4 * time.Minute} {
+		d := diskDesk(t, 1, 100)
+		d.add(1, listBy("sam", 1000))
+		d.add(2, by("sue", withFiles(900)))
+		for tries := 1; tries <= 3; tries++ {
+			began := d.now
+			for d.on(2) == 0 && d.now.Sub(began) < time.Hour {
+				d.finishOldest(line)
+			}
+			if took, most := d.now.Sub(began), 2*max(queue.Patience, line); took < queue.Patience || took > most {
+				t.Fatalf("beside lines of %v, try %d began after %v, want between %v and %v", line, tries, took, queue.Patience, most)
+			}
+			d.refuseOn(1, true)
 		}
-		if took := d.now.Sub(began); took < queue.Patience || took > 2*queue.Patience {
-			t.Fatalf("try %d began after %v, want soon after %v", tries, took, queue.Patience)
-		}
-		d.refuseOn(1, true)
 	}
 }
 

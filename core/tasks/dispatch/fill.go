@@ -64,6 +64,7 @@ func (m *Machine) fill(now core.Instant) {
 	// Reservations come first, or small tasks would take the room that has just come free.
 	p.reserveRoom()
 	p.startOverdue()
+	p.tryOvertakenMisfits()
 	p.startInTurn()
 	p.settleDeferred(wasEmpty)
 	p.startSmallest()
@@ -121,9 +122,6 @@ func (p *pass) startOverdue() {
 		}
 		r := p.request(p.now, l, l.First())
 		h := p.choose(l, r).Host
-		if h == nil && p.chooser.FitsNowhere(r) { // a busy cluster has no slot left for its try, and only a try can fail it
-			h = p.chooser.Best(r, p.chooser.MisfitCandidates(r), p.opt.Rand)
-		}
 		if h == nil {
 			continue
 		}

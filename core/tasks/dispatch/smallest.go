@@ -98,6 +98,30 @@ func (p *pass) serveMisfit(l *queue.Lane) bool {
 	return r != nil && p.chooser.FitsNowhere(r) && p.startOutOfTurn(l, i, r, p.chooser.MisfitCandidates(r))
 }
 
+// tryOvertakenMisfits gives a slot to each lane whose first task fits nowhere, once in queue.Patience. A busy
+// cluster has no slot left over for serveMisfit, and only a try can fail such a task.
+func (p *pass) tryOvertakenMisfits() {
+	isDue := func(l *queue.Lane) bool {
+		return l.Len() > 0 && l.WasOvertaken() && p.now.Sub(l.WaitsSince()) >= queue.Patience && p.chooser.FitsNowhere(p.plain(l))
+	}
+	var lanes []*queue.Lane
+	for _, l := range p.queue.Lanes() {
+		if isDue(l) {
+			lanes = append(lanes, l)
+		}
+	}
+	slices.SortStableFunc(lanes, queue.LongerWaiting)
+	for _, l := range lanes {
+		if !p.prepare(p.now, l) || !isDue(l) || p.yieldsToPriority(l) {
+			continue
+		}
+		r := p.request(p.now, l, l.First())
+		if h := p.chooser.Best(r, p.chooser.MisfitCandidates(r), p.opt.Rand); h != nil {
+			p.assign(p.now, l, 0, r, h, inTurn)
+		}
+	}
+}
+
 // requestSmallest prepares a lane, and returns the request and the index of its smallest task. It returns nil and 0
 // if the lane can start nothing.
 func (p *pass) requestSmallest(l *queue.Lane, size func(*queue.Entry) float64) (*place.Request, int) {

@@ -73,7 +73,7 @@ func (c *Chooser) mayRunButForDisk(spec *wire.Spec, h *fleet.Host) bool {
 
 // FitsNowhere reports whether all hosts that may run a task are too small for its files.
 func (c *Chooser) FitsNowhere(r *Request) bool {
-	return r.fullDisks && !slices.ContainsFunc(c.fleet.Hosts(), func(h *fleet.Host) bool {
+	return r.Payload.Total() > 0 && !slices.ContainsFunc(c.fleet.Hosts(), func(h *fleet.Host) bool {
 		return !isTooSmall(h, r.Info) && c.mayRunButForDisk(r.Spec, h)
 	})
 }
