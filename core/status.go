@@ -60,7 +60,7 @@ type Load struct {
 // DiskStall is how long a job may find no room for its files on a machine before its attempts fail there.
 const DiskStall = 10 * time.Minute
 
-// CrowdedDiskStall replaces DiskStall while other tasks with files run, because these may take the room.
+// CrowdedDiskStall replaces DiskStall while other tasks with files run, because they may free room when they end.
 const CrowdedDiskStall = time.Hour
 
 // FilesLost is the error of an attempt whose sent files no member has. The attempt's machine is not at fault.

@@ -22,7 +22,7 @@ const (
 	uncountedFor = time.Minute
 	// countRest is how many times as long as a count of the results took the next one waits.
 	countRest = 100
-	// lookEvery is the shortest time between two looks at what tasks have kept of their files.
+	// lookEvery is the shortest time between two calls of footprint.look.
 	lookEvery = 10 * time.Second
 )
 
@@ -30,7 +30,8 @@ const (
 type footprint struct {
 	mu       sync.Mutex
 	attempts map[core.Fence]int64
-	// removed has the attempts whose files have all arrived, and how much less their directories took at the last look.
+	// removed has an entry for each attempt whose files have all arrived. It holds the number of bytes by
+	// which the attempt's directory was smaller than those files at the last call of look.
 	removed map[core.Fence]int64
 	// The attempts that have ended since rotated, and in the period before.
 	ended, endedBefore int64
@@ -59,7 +60,8 @@ func (f *footprint) complete(fence core.Fence) {
 	}
 }
 
-// look finds out how much of their files the tasks have removed. It does not hold the lock while it calls dirBytes.
+// look measures the directories of the attempts, and updates f.removed.
+// It does not hold the lock while it calls dirBytes.
 func (f *footprint) look(dirBytes func(core.Fence) (int64, error)) {
 	f.mu.Lock()
 	fences := slices.Collect(maps.Keys(f.removed))
@@ -74,7 +76,7 @@ func (f *footprint) look(dirBytes func(core.Fence) (int64, error)) {
 	}
 }
 
-// removedBytes returns how much of the files of the present attempts their tasks have removed.
+// removedBytes returns how many bytes of their sent files the running tasks have deleted.
 func (f *footprint) removedBytes() (total int64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -144,7 +146,8 @@ func (m *Manager) NewRoomGauge(countResults func() (space.Amount, bool)) *RoomGa
 	return &RoomGauge{usage: usage, countResults: countResults, dirBytes: dirBytes, footprint: &m.footprint}
 }
 
-// Measure returns the figures for wire.DiskRoom. It blocks while the file system hangs.
+// Measure returns the TotalBytes and RemovedBytes of a wire.DiskRoom.
+// It blocks while the file system hangs.
 func (g *RoomGauge) Measure() (total, removed uint64, err error) {
 	if began := time.Now(); !began.Before(g.nextLook) {
 		g.footprint.look(g.dirBytes)

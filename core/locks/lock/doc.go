@@ -31,8 +31,8 @@
 // later than the question, that it leads. It ends a session that was not renewed
 // for core.Lease and core.LeaseGrace. A new leader does not know what its
 // predecessor renewed. It counts from the latest moment at which that can have been
-// asked for, which its voters have told it (Led). It proposes no end while a request for
-// the session is on its way, because that request may begin the session anew.
+// asked for, which its voters have told it (Led). No leader proposes to expire a session while
+// a request for it has yet to be applied, because that request may begin the session anew.
 //
 // A restored ledger does not know the sessions that began after its last entry. One
 // session, in locktable.RestoreLock, stands for them all: until the leader has ended it,

@@ -21,7 +21,7 @@ const (
 	// endAgain is when the end of a session is proposed anew: the log did not
 	// take it.
 	endAgain = 5 * time.Second
-	// requestPoll is how often an expiry looks whether the request that delays it has been applied.
+	// requestPoll is how often the leader retries an expiry that an unapplied request delays.
 	requestPoll = 250 * time.Millisecond
 	// keepRelease is how long a release that got no answer is remembered. No queue holds one for so long.
 	keepRelease = 10 * time.Minute

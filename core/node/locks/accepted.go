@@ -15,7 +15,7 @@ type accepted struct {
 	commands map[lock.Session][]*wire.Command
 }
 
-// Accepted reports a command that this leader has accepted for its log.
+// Accepted records that this leader has accepted c for its log.
 func (p *Part) Accepted(c *wire.Command) {
 	session, ok := sessionOf(c)
 	if !ok {
@@ -27,7 +27,7 @@ func (p *Part) Accepted(c *wire.Command) {
 	p.accepted.commands[session] = append(p.accepted.commands[session], c)
 }
 
-// Settled reports that a command has been applied or dropped.
+// Settled records that c has been applied or dropped.
 func (p *Part) Settled(c *wire.Command) {
 	session, ok := sessionOf(c)
 	if !ok {

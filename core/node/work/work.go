@@ -64,7 +64,8 @@ type Part struct {
 	dispatcherStepper part.Stepper[dispatch.Event, dispatch.Effect]
 	finishing         map[core.Fence]bool // attempts with an open proposal of their result
 	isPlacing         bool                // from Led until Deposed
-	// early has the reports that runners have sent between this node's election and Led. An idle runner repeats none.
+	// early holds the last report that each runner has sent between this node's election and Led.
+	// Led passes them to the dispatcher, because an idle runner does not repeat its report.
 	early map[core.NodeID]dispatch.Held
 
 	orders  orders

@@ -41,8 +41,8 @@ func (m *Machine) enqueueAt(now core.Instant, t *wire.Task, at core.Instant) {
 	}
 }
 
-// enter is like queue.Queue.Enter. A task that was given back has had no turn, so it does not yield to
-// higher priorities anew.
+// enter is like queue.Queue.Enter, but a task that was given back unstarted keeps the time
+// for which it has already yielded to higher priorities.
 func (m *Machine) enter(now core.Instant, t *wire.Task, since core.Instant) *queue.Entry {
 	e := m.queue.Enter(t, since)
 	if e != nil && task.WasOnlyGivenBack(t) {

@@ -98,8 +98,9 @@ func (p *pass) serveMisfit(l *queue.Lane) bool {
 	return r != nil && p.chooser.FitsNowhere(r) && p.startOutOfTurn(l, i, r, p.chooser.MisfitCandidates(r))
 }
 
-// tryOvertakenMisfits gives a slot to each lane whose first task fits nowhere, once in queue.Patience. A busy
-// cluster has no slot left over for serveMisfit, and only a try can fail such a task.
+// tryOvertakenMisfits assigns the first task of each overtaken lane if its files fit on no host, at most
+// once per queue.Patience. Only a runner can fail such a task, and serveMisfit assigns it only to an
+// unused slot, which a busy cluster does not have.
 func (p *pass) tryOvertakenMisfits() {
 	isDue := func(l *queue.Lane) bool {
 		return l.Len() > 0 && l.WasOvertaken() && p.now.Sub(l.WaitsSince()) >= queue.Patience && p.chooser.FitsNowhere(p.plain(l))

@@ -74,7 +74,7 @@ type attempt struct {
 	lacksRoom     bool     // its files do not fit on the disk
 	awaits        []uint64 // see Fetched.Awaits
 	roomElsewhere bool     // see wire.Grant
-	crowded       bool     // likewise
+	crowded       bool     // see wire.Grant
 
 	handsOver bool         // its results go to the members before it counts as ended
 	stopBy    core.Instant // if its cause is byStop: when the node will end

@@ -18,8 +18,8 @@ type stalls map[string]*stall
 // A stall is a period in which no attempt of a job has found room.
 type stall struct {
 	since, last core.Instant // its first and its latest refusal
-	// isCrowded says that the latest attempt was crowded, and wasCrowded the same of the one before. The first
-	// attempt after those only makes the node delete what the other tasks have left, which may take a while.
+	// isCrowded is wire.Grant.Crowded of the latest refused attempt, and wasCrowded that of the one before.
+	// The first attempt after the other tasks have ended must not fail: it makes the node delete their files.
 	isCrowded, wasCrowded bool
 }
 

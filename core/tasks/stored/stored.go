@@ -169,7 +169,8 @@ func Has(dataDir string, f core.Fence) bool {
 	return false
 }
 
-// DirBytes returns the space that the directory of an attempt takes. It fails if it cannot see all of that.
+// DirBytes returns the disk usage of an attempt's directory.
+// It returns an error if it cannot read the whole directory.
 func DirBytes(dataDir string, f core.Fence) (bytes int64, err error) {
 	err = workdir.Walk(workdir.Path(dataDir, f), func(e workdir.Entry) { bytes += usage(e, false).Bytes })
 	return bytes, err

@@ -26,7 +26,8 @@ type disk struct {
 // ReportDisk records the room that a runner reports, which may be nil.
 func (h *Host) ReportDisk(room *wire.DiskRoom) { h.disk.report = room }
 
-// DiskSize returns how many bytes the host will have for files when its tasks have ended. Without a report, any files may fit.
+// DiskSize returns how many bytes the host will have for files when its tasks have ended.
+// It returns math.MaxUint64 if the host has not reported.
 func (h *Host) DiskSize() uint64 {
 	if h.disk.report == nil {
 		return math.MaxUint64
@@ -34,7 +35,8 @@ func (h *Host) DiskSize() uint64 {
 	return h.disk.report.IdleBytes()
 }
 
-// diskTotal returns DiskSize and what the host's tasks have removed of their files, since diskTaken counts that, too.
+// diskTotal returns DiskSize plus the bytes of sent files that the host's tasks have deleted.
+// It is the total to subtract diskTaken from, which still counts those files.
 func (h *Host) diskTotal() uint64 { return max(h.DiskSize(), h.disk.report.GetTotalBytes()) }
 
 // IsTooSmallFor reports whether the host will have no room for some files even when its tasks have ended.
@@ -57,10 +59,10 @@ func (h *Host) diskTaken() (bytes uint64) {
 	return bytes
 }
 
-// isMisfit reports whether a run is only a try, because the host is too small for its files.
+// isMisfit reports whether r has not started, and the host is too small for its files.
 func (h *Host) isMisfit(r *Run) bool { return !r.Started && h.IsTooSmallFor(r.Payload) }
 
-// DiskFree returns how many bytes are left for the files of a further task.
+// DiskFree returns how many bytes are left for the files of another task.
 func (h *Host) DiskFree() uint64 {
 	total := h.diskTotal()
 	return min(h.DiskSize(), total-min(total, h.diskTaken()))
@@ -72,7 +74,7 @@ func (h *Host) DiskFits(now core.Instant, p task.Payload) bool {
 	return !isRefused && p.Bytes <= h.DiskFree()
 }
 
-// HasPausedSince reports whether a refusal has counted for more than the host's report at some time after since.
+// HasPausedSince reports whether the host has been in a DiskPause at any time after since.
 func (h *Host) HasPausedSince(since core.Instant) bool { return h.disk.pausedUntil > max(0, since) }
 
 // TriesMisfit reports whether the host has a task although it is too small for the task's files.

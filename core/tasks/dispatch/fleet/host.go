@@ -27,7 +27,7 @@ type Host struct {
 	Load  core.Load
 	Known bool
 	Speed *estimate.Member
-	// RunnerReported says that its runner has told this leader which attempts it has.
+	// RunnerReported says that the host's runner has sent this leader its list of attempts.
 	RunnerReported bool
 
 	// Each of these three keeps new work from a host that is up. Suspected says that it does not

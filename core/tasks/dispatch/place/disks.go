@@ -95,8 +95,9 @@ func (c *Chooser) MisfitCandidates(request *Request) []*fleet.Host {
 	return least(hosts, func(h *fleet.Host) float64 { return 1 / (1 + float64(h.DiskSize())) })
 }
 
-// IsCrowded reports whether other tasks with files run on a host that may run a task. No report says how
-// much room they will free, since they may have written more, or hold removed files open.
+// IsCrowded reports whether tasks with files are running on any host that may run spec, or on target
+// if that is not 0. When they end, they may free more room than the host has reported, because they
+// may have written files or hold deleted files open.
 func (c *Chooser) IsCrowded(spec *wire.Spec, target core.NodeID) bool {
 	hasFiles := func(run *fleet.Run) bool { return run.Started && (run.Spec.Files != nil || run.Payload.Total() > 0) }
 	return slices.ContainsFunc(c.fleet.Hosts(), func(h *fleet.Host) bool {

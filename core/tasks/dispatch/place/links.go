@@ -140,7 +140,8 @@ func (c *Chooser) Destination(now core.Instant, run *fleet.Run, isMoving bool, i
 		// The command takes its time on either host, so a wild estimate must not keep the line where it is.
 		whole := 2*traffic.hosts[h].timeFor(run.Payload.Weight) + min(h.Seconds(length), traffic.longest)
 		isBetter := h != run.Host && whole < least
-		// A move discards what has arrived. If a host has lately reported too much room, only a line that it has run shows what fits.
+		// A move discards the bytes that have arrived. So a host that has lately refused files gets no
+		// line that is larger than the largest it has completed.
 		mayLackRoom := run.Payload.Weight > traffic.hosts[h].size && h.HasPausedSince(now.Add(-refusalLife))
 		if isBetter && !mayLackRoom && c.Accepts(r, h) {
 			best = h

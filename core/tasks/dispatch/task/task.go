@@ -31,7 +31,8 @@ type Info struct {
 	// Since is when this leader has queued the task. ReadyAt is the same by the log, in Unix nanoseconds.
 	Since   core.Instant
 	ReadyAt int64
-	// YieldsSince is from when tasks of a higher priority go first. It is before Since if the task was given back.
+	// YieldsSince is when the task began to yield to higher priorities.
+	// It equals Since unless the task was given back.
 	YieldsSince core.Instant
 	// Schedule and Origin are as in wire.Task.
 	Schedule, Origin string
