@@ -190,6 +190,8 @@ type Spec struct {
 	Input *Blob `json:"input"`
 	// Place is where Files are copied to; such a task has no command.
 	Place *Target `json:"place"`
+	// Check must succeed on each machine of All after the task's own command.
+	Check *Check `json:"check,omitempty"`
 	// Fetch is stored with the task.
 	Fetch *FetchPlan `json:"fetch,omitempty"`
 	// Here runs the command with Umask, and sets OMP_NUM_THREADS to the processors of Need unless
@@ -260,6 +262,8 @@ type Element struct {
 	Worker bool `json:"worker,omitempty"`
 	// Retried is true if it has had more than one attempt.
 	Retried bool `json:"retried,omitempty"`
+	// Unstarted is true if it is for one machine, and has ended without having started there.
+	Unstarted bool `json:"unstarted,omitempty"`
 }
 
 // Missing is a member that a task for all members could not reach.
@@ -406,6 +410,7 @@ type Task struct {
 	Grace       float64 `json:"grace_seconds,omitempty"`
 	Urgent      bool    `json:"urgent,omitempty"`
 	Exec        bool    `json:"exec,omitempty"`
+	Check       *Check  `json:"check,omitempty"`
 	Signal      string  `json:"signal,omitempty"`
 	Environment *Blob   `json:"environment,omitempty"`
 	// AskedGrace and AskedTimeLimit are what the submitter asked for, if a member has shortened it.

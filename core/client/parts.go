@@ -95,7 +95,9 @@ func partsOf(task *api.Task, o DownloadOptions) ([]Part, error) {
 	whole := Part{ID: task.ID, Status: task.Status, Started: *cmp.Or(task.Submitted, &time.Time{}), HasInputs: task.Files != nil && task.Files.ID != ""}
 	marked := slices.ContainsFunc(o.Plan.Rules, func(r fetch.Rule) bool { return items.Marked(r.Path) || items.Marked(r.To) })
 	whole.Element.Worker = task.Pool != ""
-	elements := task.Elements
+	elements := slices.DeleteFunc(slices.Clone(task.Elements), func(e api.Element) bool {
+		return e.Step != nil && *e.Step != "command" // the other steps of a turn have no files
+	})
 	if _, number, isElement := strings.Cut(task.ID, "."); len(elements) == 0 {
 		var node *string
 		if n := len(task.Attempts); n > 0 {

@@ -24,7 +24,7 @@ func (s server) onlyFailed(ctx context.Context, t *wire.Task, want api.RetryBody
 	if fault != nil {
 		return nil, fault
 	}
-	if spec.Turns != nil && callerOf(ctx).Right < Admin {
+	if spec.Drains() && callerOf(ctx).Right < Admin {
 		return nil, core.Faultf(core.CodeDenied, "task %v drains members: only administrators may run it", id)
 	}
 	named := map[uint32]bool{}
@@ -56,8 +56,14 @@ func (s server) onlyFailed(ctx context.Context, t *wire.Task, want api.RetryBody
 	if spec.All {
 		listed := spec.Among
 		spec.Among = nil
+		unsure := map[uint64]bool{} // the machines on which a step may still run
+		for _, e := range v.Tasks {
+			unsure[e.Target] = unsure[e.Target] || mayRun(e) && !ledger.IsCheck(e) && !ledger.Reboots(e)
+		}
 		for _, e := range again {
-			spec.Among = append(spec.Among, e.Target)
+			if !unsure[e.Target] {
+				spec.Among = append(spec.Among, e.Target)
+			}
 		}
 		for _, m := range t.Missing {
 			if want.Failed && m.Why != ledger.StillBusy {
@@ -108,7 +114,7 @@ func nothingFailed(t *wire.Task, succeeded bool) *core.Fault {
 		return core.Faultf(core.CodeNo, "no part of task %v has failed, so there is nothing to repeat", id)
 	}
 	fault := core.Faultf(core.CodeNo, "the unfinished parts of task %v may still run on a lost member", id)
-	if t.Spec.GetTurns() != nil { // a rolling run cannot start over
+	if t.Spec.Drains() { // a rolling run cannot start over
 		return fault.WithHint("hb task show %v names that member", id)
 	}
 	return fault.WithHint("hb task retry %v runs all of it again", id)

@@ -53,16 +53,20 @@ func (s server) sign(ctx context.Context, spec *wire.Spec) error {
 }
 
 // whoLists returns the distinct who lists that members have for the named tasks that a spec
-// can start: its own, and that of --on-failure.
+// can start: its own, its check, and that of --on-failure.
 func (s server) whoLists(ctx context.Context, spec *wire.Spec) (lists [][]string, err error) {
 	named := len(spec.GetArgv()) == 0
-	if !named && spec.GetOnFailure() == "" {
+	check := ""
+	if spec.GetTurns().GetNamed() && len(spec.Turns.Check) > 0 {
+		check = spec.Turns.Check[0]
+	}
+	if !named && spec.GetOnFailure() == "" && check == "" {
 		return nil, nil
 	}
 	view, err := one[status.MembersView](ctx, s, status.GetMembers{Workers: true})
 	for i := range view.Members {
 		for _, d := range view.Members[i].Offer.GetTasks() {
-			started := named && d.Name == spec.GetName() || d.Name == spec.GetOnFailure()
+			started := named && d.Name == spec.GetName() || d.Name == spec.GetOnFailure() || d.Name == check
 			if started && len(d.Who) > 0 && !slices.ContainsFunc(lists, func(who []string) bool { return slices.Equal(who, d.Who) }) {
 				lists = append(lists, d.Who)
 			}

@@ -177,6 +177,8 @@ func (n *Node) levelNeeded(q Request) core.Features {
 // levelOfSpec is levelNeeded for a task. It does not tell the levels before hb 0.6 apart.
 func levelOfSpec(s *wire.Spec) core.Features {
 	switch {
+	case ledger.CheckRolloutLevel(s, core.FeaturesRollouts-1) != nil:
+		return core.FeaturesRollouts
 	case s.GetRepetition():
 		return core.FeaturesRepetitions
 	case len(s.GetLineWeights()) > 0:

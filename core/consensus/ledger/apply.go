@@ -63,9 +63,9 @@ func (s *State) propagate(o *Outcome) {
 	s.note(o)
 	// An end releases or cancels the tasks that wait for it, and fires schedules.
 	s.followEnds(o)
-	// Each step above may have left a task that can never run. Its end is followed like any other,
-	// and that may leave the next.
-	for s.endHidden(o) || s.mayLeaveOrphans(o) && s.endOrphans(o) {
+	// Each step above may have freed a key, or left a task that can never run. The end of such a task
+	// is followed like any other, and that may leave the next.
+	for s.passKeys(o) || s.endHidden(o) || s.mayLeaveOrphans(o) && s.endOrphans(o) {
 		s.followEnds(o)
 	}
 }

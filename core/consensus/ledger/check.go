@@ -101,12 +101,14 @@ func (s *State) checkEntry(e *entry, c *counts) error {
 		return s.checkHeld(e)
 	case open != nil:
 		c.granted++
-		if key := t.Spec.Exclusive; key != "" && x.holders[key] != e {
+		if key := t.Spec.AttemptKey(); key != "" && x.holders[key] != e {
 			return fmt.Errorf("task %v has an open grant, and another holds %q", core.TaskID(t.Id), key)
 		}
 		if x.granted[core.Fence(open.Fence)] != e || x.on[core.NodeID(open.Node)][core.Fence(open.Fence)] != e {
 			return fmt.Errorf("task %v: its open grant %d is not in the index", core.TaskID(t.Id), open.Fence)
 		}
+	case holdsKey(t) && x.holders[t.Spec.Exclusive] != e:
+		return fmt.Errorf("task %v has begun, and another holds %q", core.TaskID(t.Id), t.Spec.Exclusive)
 	case isParent(t):
 		return s.checkElements(e)
 	default:
@@ -209,7 +211,7 @@ func checkTask(t *wire.Task) error {
 		if v := checkIDs(t.Spec); v != nil {
 			return fmt.Errorf("task %v: %s", id, v.Message)
 		}
-		if t.Status != Queued || t.N > 0 || len(t.Attempts) > 0 || t.Done > 0 || !Waits(t.Spec) {
+		if t.Status != Queued || t.N > 0 || len(t.Attempts) > 0 || t.Done > 0 || !Waits(t.Spec) && !takesKey(t.Spec) {
 			return fmt.Errorf("task %v is held and %s, element %d, with %d attempts", id, t.Status, t.N, len(t.Attempts))
 		}
 		return nil

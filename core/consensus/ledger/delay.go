@@ -62,7 +62,7 @@ func (s *State) delayRetry(o *Outcome) {
 	if o.Command.GetFinish() == nil || t.GetStatus() != Queued || t.NotBeforeNanos != 0 || !s.recordsRetryDelay(t) {
 		return
 	}
-	if len(t.Attempts) == 0 || t.Attempts[len(t.Attempts)-1].Outcome != Ended || StepName(t) == "check" {
+	if len(t.Attempts) == 0 || t.Attempts[len(t.Attempts)-1].Outcome != Ended || IsCheck(t) {
 		return
 	}
 	t = revise(t)

@@ -137,6 +137,9 @@ func (s *State) elementEnded(o *Outcome, t *wire.Task) {
 	e := s.tasks.taskOf(t)
 	p := revise(e.task)
 	count(p, t)
+	if completesTurn(t) && s.features >= core.FeaturesRollouts {
+		p.TurnsDone++
+	}
 	if t.Status == Cancelled && len(t.Attempts) == 0 && s.features >= core.FeaturesCheckpoints {
 		p.Withdrawn++
 	}
@@ -192,7 +195,7 @@ func (s *State) endQueued(o *Outcome, parent *entry, p *wire.Task, why string) {
 func (s *State) giveUpQueued(o *Outcome, parent *entry, p *wire.Task) {
 	first := fmt.Sprintf("%s: %d failed before", notStarted, p.Failed)
 	again := fmt.Sprintf("not tried again: %d failed before", p.Failed)
-	for _, e := range s.tasks.queuedOf(parent) {
+	for _, e := range s.unbegun(parent) {
 		why := first
 		if s.countsAsRun(e.task) {
 			why = again
@@ -214,6 +217,7 @@ func (s *State) cancelQueued(o *Outcome, e *entry, p *wire.Task, why string) {
 	s.seal(o, t, Cancelled, why, nil)
 	s.tasks.set(e, t)
 	o.Also = append(o.Also, t)
+	s.endTurn(o, t)
 	p.Done++
 	switch {
 	case s.countsAsRun(t):
@@ -283,6 +287,9 @@ func ranNowhere(p *wire.Task) string {
 
 // failureSummary returns the reason of a task of which some elements have failed.
 func failureSummary(p *wire.Task, level core.Features) string {
+	if p.Spec.GetTurns().GetUndrained() {
+		return fmt.Sprintf("it failed on %d of %d machines", p.Failed, p.Elements/StepsPerTurn(p.Spec))
+	}
 	total := max(p.Elements, p.Spec.Array)
 	unstarted := p.Skipped + total - p.Elements
 	stopped := gaveUp(p) || missesRequired(p)
@@ -310,12 +317,15 @@ func (s *State) cancelElements(o *Outcome, e *entry, why string) {
 
 // cancelQueuedElements cancels the elements of a task that wait. The task ends as cancelled once the others have ended.
 func (s *State) cancelQueuedElements(o *Outcome, e *entry, why string) {
-	if len(s.tasks.queuedOf(e)) == 0 {
+	waiting := s.unbegun(e)
+	if len(waiting) == 0 {
 		return
 	}
 	p := revise(e.task)
 	p.CutShort = why
-	s.endQueued(o, e, p, why)
+	for _, kid := range waiting {
+		s.cancelQueued(o, kid, p, why)
+	}
 	s.endParent(o, e, p)
 	o.Task = p
 }
@@ -328,7 +338,7 @@ func (s *State) targetGone(o *Outcome, id core.NodeID, why string) {
 	}
 	var lost []*entry
 	for e := range s.tasks.queued.each() {
-		if e.task.Target == uint64(id) && (why == directory.Left || !inTurns(e.task) && !s.inDelay(e.task)) {
+		if e.task.Target == uint64(id) && (why == directory.Left || !outlastsOutage(e.task) && !s.inDelay(e.task)) {
 			lost = append(lost, e)
 		}
 	}

@@ -1,6 +1,8 @@
 package ledger
 
 import (
+	"cmp"
+
 	"hb/core"
 	"hb/core/wire"
 )
@@ -15,15 +17,15 @@ func CheckExec(spec *wire.Spec) *core.Fault {
 	}
 	var rule string
 	switch {
-	case len(spec.Argv) == 0 || spec.Place != nil:
-		rule = "is for a command or a script"
+	case len(spec.Argv) == 0:
+		rule = "is for a command, a script or a copy"
 	case !spec.All:
 		rule = "needs all; on then lists the machines"
 	case !spec.Once || spec.Rerun || spec.Retries > 0:
 		rule = "runs a command at most once, so it takes neither rerun nor retries"
 	case spec.Leased():
-		rule = "outlasts an outage, so it takes neither exclusive nor at_most"
-	case Waits(spec) || len(spec.Need) > 0 || spec.Turns != nil:
+		rule = "outlasts an outage, so it takes no at_most"
+	case Waits(spec) || len(spec.Need) > 0 || spec.Drains():
 		rule = "starts at once, so it waits for no task, time, resource or drain"
 	default:
 		return nil
@@ -31,12 +33,33 @@ func CheckExec(spec *wire.Spec) *core.Fault {
 	return core.Faultf(core.CodeUsage, "exec %s", rule)
 }
 
+// CheckRolloutLevel returns an error if a spec has an option that needs core.FeaturesRollouts, and the cluster's
+// level is lower.
+func CheckRolloutLevel(spec *wire.Spec, level core.Features) *core.Fault {
+	var what string
+	switch {
+	case level >= core.FeaturesRollouts:
+		return nil
+	case takesKey(spec):
+		what = "hb exec takes --exclusive"
+	case spec.Exec && spec.Place != nil:
+		what = "a copy starts without a slot"
+	case spec.GetTurns().GetUndrained():
+		what = "--check works without --drain"
+	case spec.GetTurns().GetCheckDir() != "":
+		what = "a check has a directory"
+	default:
+		return nil
+	}
+	return core.Faultf(core.CodeUsage, "%s only once all members run hb 0.13", what)
+}
+
 // judgeExec is the part of judgeSpec about hb exec.
 func judgeExec(spec *wire.Spec, level core.Features) *wire.Verdict {
 	if spec.Exec && level < core.FeaturesExec {
 		return refuse(core.CodeBusy, "not every member's hb supports hb exec yet")
 	}
-	fault := CheckExec(spec)
+	fault := cmp.Or(CheckExec(spec), CheckRolloutLevel(spec, level))
 	if fault != nil {
 		return wire.VerdictOf(fault)
 	}
@@ -49,6 +72,12 @@ const tooOldForExec = "needs hb 0.8 for hb exec"
 // ignoresExec reports whether a machine is such a worker, and the task is one of hb exec.
 func ignoresExec(spec *wire.Spec, row *wire.Row) bool {
 	return spec.GetExec() && row.Features < uint32(core.FeaturesExec)
+}
+
+// ignoresDrain reports whether a task for all machines also selects the drained ones. The --skip-down of a copy
+// leaves them out.
+func ignoresDrain(spec *wire.Spec) bool {
+	return spec.GetExec() && (spec.Place == nil || !spec.SkipDown)
 }
 
 // DelaysDrain reports whether a drain of the machine m waits for one of its open tasks. An eviction

@@ -66,7 +66,7 @@ func (s *State) loadTask(t *wire.Task) (*entry, error) {
 		return nil, fmt.Errorf("task %v is not element %d of its parent", id, t.N)
 	case taken && t.Spec.Key != "" && t.N == 0:
 		return nil, fmt.Errorf("task %v: its key is another's", id)
-	case open != nil && t.Spec.Exclusive != "" && s.tasks.holders[t.Spec.Exclusive] != nil:
+	case (open != nil && t.Spec.AttemptKey() != "" || holdsKey(t) && !IsFinal(t.Status)) && s.tasks.holders[t.Spec.Exclusive] != nil:
 		return nil, fmt.Errorf("task %v holds %q with another", id, t.Spec.Exclusive)
 	case open != nil && s.tasks.granted[core.Fence(open.Fence)] != nil:
 		return nil, fmt.Errorf("task %v has the open grant of another", id)

@@ -23,18 +23,22 @@ const Held = "held"
 
 // order is the held tasks by what they wait for.
 type order struct {
-	after   map[core.TaskID]*line // by what has not ended yet; by order of submit
-	named   map[core.TaskID]int   // how often they name an ID, also one that they no longer wait for
-	due     line                  // those that wait for nothing but their time, by that
-	held    int                   // how many there are in all
-	planned int                   // elements that they will have, as of their submits
+	after    map[core.TaskID]*line // by what has not ended yet; by order of submit
+	named    map[core.TaskID]int   // how often they name an ID, also one that they no longer wait for
+	due      line                  // those that wait for nothing but their time, by that
+	keyed    line                  // those that wait for an exclusive key; see exec_key.go
+	yielding line                  // the cancelled tasks that still hold such a key
+	held     int                   // how many there are in all
+	planned  int                   // elements that they will have, as of their submits
 }
 
 func newOrder() order {
 	return order{
-		after: map[core.TaskID]*line{},
-		named: map[core.TaskID]int{},
-		due:   line{key: (*entry).dueAt},
+		after:    map[core.TaskID]*line{},
+		named:    map[core.TaskID]int{},
+		due:      line{key: (*entry).dueAt},
+		keyed:    line{key: (*entry).submitted},
+		yielding: line{key: (*entry).submitted},
 	}
 }
 
@@ -56,6 +60,10 @@ func (x *index) holdBack(e *entry) {
 	x.order.held++
 	x.order.planned += int(e.task.Elements)
 	e.awaits = 0
+	if takesKey(e.task.Spec) {
+		x.order.keyed.insert(e)
+		return
+	}
 	for id := range prerequisites(e.task.Spec) {
 		x.order.named[core.TaskID(id)]++
 		if !x.waits(e.task, id) {
@@ -84,6 +92,10 @@ func (x *index) waitersOf(id core.TaskID) *line {
 func (x *index) letGo(e *entry) {
 	x.order.held--
 	x.order.planned -= int(e.task.Elements)
+	if takesKey(e.task.Spec) {
+		x.order.keyed.remove(e)
+		return
+	}
 	for id := range prerequisites(e.task.Spec) {
 		x.order.named[core.TaskID(id)]--
 		if x.order.named[core.TaskID(id)] == 0 {
@@ -172,6 +184,9 @@ func endWords(t *wire.Task) string {
 
 // mustWait reports whether a new task is held.
 func (s *State) mustWait(t *wire.Task) bool {
+	if takesKey(t.Spec) {
+		return s.tasks.holders[t.Spec.Exclusive] != nil
+	}
 	if t.Spec.AtNanos > s.wall {
 		return true
 	}
@@ -250,27 +265,32 @@ func (s *State) release(o *Outcome) {
 		if e.task.Spec.AtNanos > s.wall {
 			return
 		}
-		if e.task.Spec.NoQueue && !reachable(s.Directory(), e.task.Spec) {
-			s.endHeld(o, e, "no member that may run it is up, and it is not to wait for one")
-			continue
+		s.begin(o, e)
+	}
+}
+
+// begin lets a held task go, or ends it if it cannot begin.
+func (s *State) begin(o *Outcome, e *entry) {
+	if e.task.Spec.NoQueue && !reachable(s.Directory(), e.task.Spec) {
+		s.endHeld(o, e, "no member that may run it is up, and it is not to wait for one")
+		return
+	}
+	if e.task.Spec.All { // members may have joined since its submit
+		if v := s.refuseIDs(e.id(), e.task.Spec); v != nil {
+			s.endOpen(o, e, Failed, notStarted+": "+v.Message)
+			return
 		}
-		if e.task.Spec.All { // members may have joined since its submit
-			if v := s.refuseIDs(e.id(), e.task.Spec); v != nil {
-				s.endOpen(o, e, Failed, notStarted+": "+v.Message)
-				continue
-			}
-		}
-		t := revise(e.task)
-		t.Held, t.ReleasedNanos = false, s.wall
-		targets, missing := s.split(t.Spec)
-		if isParent(t) {
-			t.Status, t.Elements, t.Missing = Running, uint32(len(targets)), missing
-		}
-		s.tasks.set(e, t)
-		o.Also = append(o.Also, t)
-		if isParent(t) {
-			s.addElements(o, t, targets)
-		}
+	}
+	t := revise(e.task)
+	t.Held, t.ReleasedNanos = false, s.wall
+	targets, missing := s.split(t.Spec)
+	if isParent(t) {
+		t.Status, t.Elements, t.Missing = Running, uint32(len(targets)), missing
+	}
+	s.tasks.set(e, t)
+	o.Also = append(o.Also, t)
+	if isParent(t) {
+		s.addElements(o, t, targets)
 	}
 }
 
@@ -296,6 +316,12 @@ func (s *State) Held() int { return s.tasks.order.held }
 // checkHeld checks a held task against the index.
 func (s *State) checkHeld(e *entry) error {
 	x, pending := &s.tasks, map[string]bool{}
+	if takesKey(e.task.Spec) {
+		if x.order.keyed.get(e.submitted()) != e {
+			return fmt.Errorf("task %v waits for its key, which the index does not say", e.id())
+		}
+		return nil
+	}
 	for id := range prerequisites(e.task.Spec) {
 		if !x.waits(e.task, id) {
 			continue

@@ -33,7 +33,7 @@ func Objection(spec *wire.Spec, m *wire.Agreed) string {
 		return "is not " + spec.On
 	case ignoresUser(spec, m.Row):
 		return tooOld
-	case !named && m.Drained && !spec.GetExec():
+	case !named && m.Drained && !ignoresDrain(spec):
 		return "drained"
 	case outdated(spec, m.Row, true) != "":
 		return outdated(spec, m.Row, true)
@@ -135,7 +135,7 @@ func unlike(spec *wire.Spec, o *wire.Offer) (why string, near int) {
 		return why, near
 	}
 	named := len(spec.GetArgv()) == 0
-	if (spec.GetUser() != "" || spec.GetExec()) && (free(o) || slices.ContainsFunc(o.GetUnable(), (*wire.Unable).GetFree)) {
+	if !named && (spec.GetUser() != "" || spec.GetExec()) && (free(o) || slices.ContainsFunc(o.GetUnable(), (*wire.Unable).GetFree)) {
 		return "", 0 // the users that other commands run as do not matter
 	}
 	for _, u := range o.GetUnable() {

@@ -62,7 +62,7 @@ func stopAtDead(s *State, o *Outcome, parent *entry, p *wire.Task) {
 	if !missesRequired(p) {
 		return
 	}
-	for _, e := range s.tasks.queuedOf(parent) {
+	for _, e := range s.unbegun(parent) {
 		if why := stoppedBefore(p, core.NodeID(e.task.Target)); why != "" {
 			s.cancelQueued(o, e, p, why)
 		}

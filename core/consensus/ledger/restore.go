@@ -109,7 +109,7 @@ func (s *State) endUnknown(o *Outcome, e *entry) {
 	case t.Status == Queued:
 		s.end(o, e, revise(t), Unknown, reasonMayHaveRun, nil)
 	case t.Status == Cancelling:
-	case t.Spec.Exclusive != "" || len(t.Spec.AtMost) > 0:
+	case t.Spec.Leased():
 		t = revise(t)
 		t.Status, t.Reason = Cancelling, reasonCancelledByRestore
 		s.replace(o, e, t)

@@ -47,7 +47,7 @@ func (r Runs) queuedRetries(run *entry) []*entry {
 	}
 	var retries []*entry
 	for _, e := range r.queued(run) {
-		failed := e.task.Failures > 0 && StepName(e.task) != "check"
+		failed := e.task.Failures > 0 && !IsCheck(e.task)
 		if failed || r.wasInterrupted(e.task) {
 			retries = append(retries, e)
 		}

@@ -86,6 +86,8 @@ func checkDefinition(sc *wire.Schedule) error {
 		return fmt.Errorf("a task with a key is made once, a schedule makes many")
 	case sc.Spec.Exec:
 		return fmt.Errorf("exec is not for schedules")
+	case sc.Spec.GetTurns().GetUndrained():
+		return fmt.Errorf("a check is not for schedules")
 	case Waits(sc.Spec):
 		return fmt.Errorf("its tasks begin when it says: they wait for no others, and for no time")
 	}

@@ -11,7 +11,7 @@ import (
 // skips reports whether a queued element of --all --skip-down gives up its member for a drain. The
 // steps of a rolling run do not, and a drain by such a run is brief.
 func skips(level core.Features, m *wire.Agreed, t *wire.Task) bool {
-	return level >= core.FeaturesKeepGoing && t.Target == m.Row.Id && t.Spec.SkipDown && !inTurns(t) && !t.Spec.Exec && settingsOf(m).Drained
+	return level >= core.FeaturesKeepGoing && t.Target == m.Row.Id && t.Spec.SkipDown && !outlastsOutage(t) && !t.Spec.Exec && settingsOf(m).Drained
 }
 
 // skipDrained ends the elements that wait for a drained member, and would hold up their schedule.
@@ -33,7 +33,7 @@ func skipDrained(s *State, o *Outcome, m *wire.Agreed) {
 // then counts like one that was down when the task began.
 func leaveOut(s *State, o *Outcome, e *entry, why string) {
 	t := o.Task
-	if s.features < core.FeaturesEachMachine || t.Status != Queued || t.Target == 0 || inTurns(t) {
+	if s.features < core.FeaturesEachMachine || t.Status != Queued || t.Target == 0 || t.Spec.Drains() {
 		o.Verdict = refuse(core.CodeNo, "task %s does not wait for one machine of --all", Name(t))
 		return
 	}
@@ -46,7 +46,7 @@ func leaveOut(s *State, o *Outcome, e *entry, why string) {
 const maxLeftOut = 200
 
 // skipElement cancels an element, and lists its member as left out. That is no failure, unless the
-// element has failed before, or a schedule's task would succeed without having run anywhere.
+// element is a check or has failed before, or a schedule's task would succeed without having run anywhere.
 func skipElement(s *State, o *Outcome, e *entry, t *wire.Task, why string) {
 	parent, name := s.tasks.taskOf(t), s.directory.NameOf(core.NodeID(t.Target))
 	p, left := revise(parent.task), parent.task.Elements
@@ -55,7 +55,7 @@ func skipElement(s *State, o *Outcome, e *entry, t *wire.Task, why string) {
 			left--
 		}
 	}
-	if t.Failures > 0 || left == 1 && p.Schedule != "" {
+	if t.Failures > 0 || IsCheck(t) || left == 1 && p.Schedule != "" {
 		s.unreached(o, e, t, why)
 		return
 	}
@@ -65,6 +65,7 @@ func skipElement(s *State, o *Outcome, e *entry, t *wire.Task, why string) {
 	p.Done++
 	failure := Requires(p.Spec, core.NodeID(t.Target))
 	p.Missing = append(slices.Clone(p.Missing), &wire.Missing{Node: t.Target, Name: name, Why: why, SinceNanos: s.wall, Failure: failure})
+	s.skipLaterSteps(o, p, t)
 	stopAtDead(s, o, parent, p)
 	s.endParent(o, parent, p)
 }

@@ -163,7 +163,7 @@ func (s *State) assign(o *Outcome, c *wire.Assign) {
 		o.Verdict = refuse(core.CodeBusy, "task %s: its schedule is paused", Name(old))
 		return
 	}
-	if holder, held := s.Holder(old.Spec.Exclusive); held {
+	if holder, held := s.Holder(old.Spec.AttemptKey()); held {
 		o.Verdict = refuse(core.CodeBusy, "task %v: %q is held by task %v", core.TaskID(c.Task), old.Spec.Exclusive, core.TaskID(holder.Id))
 		return
 	}
@@ -369,5 +369,6 @@ func revise(t *wire.Task) *wire.Task {
 		NotBeforeNanos: t.NotBeforeNanos, CutShort: t.CutShort, ByNonAdmin: t.ByNonAdmin, Circumstances: t.Circumstances,
 		Pinned: t.Pinned, GivenUpNanos: t.GivenUpNanos, ReportedOn: t.ReportedOn, WaitReported: t.WaitReported,
 		FailureReportedOn: t.FailureReportedOn, Alarmed: t.Alarmed, NameGiven: t.NameGiven, AboutJob: t.AboutJob,
+		KeyReleased: t.KeyReleased, CheckSinceNanos: t.CheckSinceNanos, TurnsDone: t.TurnsDone,
 	}
 }

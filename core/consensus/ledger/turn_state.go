@@ -81,20 +81,29 @@ func (s *State) StoppedRun(m *wire.Agreed) (id core.TaskID, stopped bool) {
 // goes on. A run that queues behind that one includes the member.
 func (s *State) inOtherRun(spec *wire.Spec, m *wire.Agreed) bool {
 	_, stopped := s.StoppedRun(m)
-	return spec.Turns != nil && s.features >= core.FeaturesTurnState && len(m.Turn) > 0 && !stopped && !m.TurnState.GetKeepDrained()
+	return spec.Drains() && s.features >= core.FeaturesTurnState && len(m.Turn) > 0 && !stopped && !m.TurnState.GetKeepDrained()
 }
+
+// checkLimit returns for how long the check of a task is repeated.
+func checkLimit(spec *wire.Spec) time.Duration { return min(checkWithin, ReturnWithin(spec)) }
 
 // repeatsCheck reports whether a step that has failed is a check that gets another try, and
 // then has it wait for the leader.
 func (s *State) repeatsCheck(o *Outcome, t *wire.Task, r *wire.Result) bool {
-	m := s.directory.Find(core.NodeID(t.Target))
-	if !inTurns(t) || s.features < core.FeaturesTurnState || r.TimedOut || r.Error != "" || !bytes.Equal(m.GetTurn(), t.Parent) {
+	if !IsCheck(t) || s.features < core.FeaturesTurnState || r.TimedOut || r.Error != "" {
 		return false
 	}
-	within := min(checkWithin, ReturnWithin(t.Spec))
+	if !t.Spec.Drains() {
+		return s.repeatsUndrainedCheck(t)
+	}
+	m := s.directory.Find(core.NodeID(t.Target))
+	if !bytes.Equal(m.GetTurn(), t.Parent) {
+		return false
+	}
+	within := checkLimit(t.Spec)
 	since := cmp.Or(m.TurnState.GetCheckSinceNanos(), s.wall)
 	// The count bounds the tries whatever the leader's clock does.
-	if is, _ := stepOf(t); is != check || time.Duration(s.wall-since)+CheckPause > within || time.Duration(t.Failures)*CheckPause > within {
+	if time.Duration(s.wall-since)+CheckPause > within || time.Duration(t.Failures)*CheckPause > within {
 		return false
 	}
 	s.reviseTurn(o, t.Target, func(t *wire.TurnState) { t.CheckPaused, t.CheckSinceNanos = true, since })

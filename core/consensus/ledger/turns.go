@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
+	"slices"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -16,7 +17,7 @@ import (
 // to three elements, its steps, of which one follows the other. When the leader gives a
 // member its turn (core/tasks/rolling) it is drained, and its first step begins once nothing else
 // runs there. Its last step ends the drain. A step that fails leaves it, and ends the task as
-// the failure of any other element does.
+// the failure of any other element does. turns_undrained.go has the turns without a drain.
 
 // step is what an element does in the turn of its member.
 type step int
@@ -65,16 +66,64 @@ func stepSpec(whole *wire.Spec, is step) *wire.Spec {
 	case reboot:
 		return &wire.Spec{Name: "reboot", Once: true, TimeLimitNanos: int64(ReturnWithin(whole)), Turns: &wire.Turns{Bare: true, Reboot: true}}
 	case check:
-		words := whole.Turns.Check
-		if whole.Turns.Named {
-			return signedLike(&wire.Spec{Name: words[0], Args: words[1:], Once: true, TimeLimitNanos: whole.TimeLimitNanos}, whole)
-		}
-		return signedLike(&wire.Spec{Name: words[0], Argv: words, User: whole.User, Once: true, TimeLimitNanos: whole.TimeLimitNanos}, whole)
+		return signedLike(checkSpec(whole), whole)
 	}
 	spec := proto.CloneOf(whole)
 	spec.Turns = nil
 	return spec
 }
+
+// OwnDirectory, as Turns.CheckDir, is the directory in which the command of the turn has run.
+const OwnDirectory = "."
+
+// checkSpec returns what the check of a task runs. Without a drain, a check that is a command gets the surroundings
+// of the task's own command, and a check that hangs is ended.
+func checkSpec(whole *wire.Spec) *wire.Spec {
+	turns := whole.Turns
+	spec := &wire.Spec{Name: turns.Check[0], Once: true, TimeLimitNanos: whole.TimeLimitNanos, Exec: whole.Exec}
+	if turns.Undrained {
+		spec.TimeLimitNanos = cmp.Or(spec.TimeLimitNanos, int64(checkWithin))
+	}
+	if turns.Named {
+		spec.Args = turns.Check[1:]
+		return spec
+	}
+	spec.Argv = turns.Check
+	spec.User = whole.User
+	if !turns.Undrained {
+		return spec
+	}
+	spec.Env, spec.Environment, spec.Escaped = whole.Env, whole.Environment, whole.Escaped
+	spec.Here, spec.Umask = whole.Here, whole.Umask
+	if turns.CheckDir != OwnDirectory {
+		spec.Cwd = turns.CheckDir
+	}
+	if spec.Escaped {
+		spec.Cwd = wire.Escape(spec.Cwd)
+		spec.Argv = nil
+		for _, word := range turns.Check {
+			spec.Argv = append(spec.Argv, wire.Escape(word))
+		}
+	}
+	return spec
+}
+
+// DirectoryOf returns the fence of the attempt in whose directory an open check runs, or 0. Only a command shares
+// the directory of a command, because a named task may run as another user.
+func (s *State) DirectoryOf(t *wire.Task) uint64 {
+	if !IsCheck(t) || t.Spec.Turns.CheckDir != OwnDirectory || t.Spec.Turns.Named || t.Spec.Turns.Bare || len(t.Spec.Argv) == 0 {
+		return 0
+	}
+	_, at := stepOf(t)
+	attempts := s.tasks.all.get(place{at: t.Order, cause: t.Cause, n: t.N - uint32(at)}).record().Attempts
+	if len(attempts) == 0 {
+		return 0
+	}
+	return attempts[len(attempts)-1].Fence
+}
+
+// StepsPerTurn returns how many elements a task has for each of its machines.
+func StepsPerTurn(spec *wire.Spec) uint32 { return uint32(len(stepsOf(spec.GetTurns()))) }
 
 // unfitForTurn says what keeps a member from the steps beside the task's own command, and how
 // near it is to them.
@@ -115,7 +164,11 @@ func judgeTurns(spec *wire.Spec) error {
 	switch {
 	case t == nil:
 		return nil
-	case !spec.All || spec.Parallel == 0:
+	case t.Undrained && (!spec.All || t.Bare || t.Reboot || len(t.Check) == 0 || spec.Place != nil):
+		return fmt.Errorf("turns without a drain are for a task on all members, and its check")
+	case t.CheckDir == OwnDirectory && spec.Files == nil:
+		return fmt.Errorf("a check in the directory of a task that has none")
+	case !t.Undrained && (!spec.All || spec.Parallel == 0):
 		return fmt.Errorf("turns are for a task on all members, so many at once")
 	case t.Bare && !t.Reboot && len(t.Check) == 0:
 		return fmt.Errorf("a turn of nothing")
@@ -155,6 +208,9 @@ func (s *State) WhyNotItsTurn(t *wire.Task) (string, core.Cause) {
 	}
 	if !inTurns(t) || IsFinal(t.Status) {
 		return "", ""
+	}
+	if !t.Spec.Drains() {
+		return s.whyNotUndrainedTurn(t)
 	}
 	m := s.directory.Find(core.NodeID(t.Target))
 	if m == nil || !m.Drained || !bytes.Equal(m.Turn, t.Parent) {
@@ -198,8 +254,7 @@ func (s *State) skipLaterSteps(o *Outcome, p, t *wire.Task) {
 	}
 }
 
-// inTurns reports whether a record is of an element that waits for its member's turn. Unlike
-// others it waits for a member that is down, too: a reboot may be what its task is about.
+// inTurns reports whether a record is of an element that is a step in its member's turn.
 func inTurns(t *wire.Task) bool { return t.N > 0 && t.Spec.GetTurns() != nil }
 
 // usualReturn is enough for a server that tests all its memory at each start.
@@ -214,7 +269,7 @@ func ReturnWithin(spec *wire.Spec) time.Duration {
 func (s *State) judgeTurn(c *wire.Drain) *wire.Verdict {
 	e := s.lookup(c.Turn)
 	switch {
-	case e == nil || e.task == nil || e.task.Spec.Turns == nil || e.task.Status != Running:
+	case e == nil || e.task == nil || !e.task.Spec.Drains() || e.task.Status != Running:
 		return refuse(core.CodeNo, "no task goes over the members in turns under this ID")
 	case !c.On:
 		return refuse(core.CodeBadInput, "a turn begins with a drain")
@@ -257,17 +312,33 @@ func (s *State) Turns(task core.TaskID) (turns []Turn) {
 	return turns
 }
 
-// endTurn ends the drain of a member whose last step has succeeded, unless somebody else
-// has drained it, too.
+// completesTurn reports whether an element is the last step of its turn, and has succeeded.
+func completesTurn(t *wire.Task) bool {
+	return inTurns(t) && t.Status == Succeeded && t.N%StepsPerTurn(t.Spec) == 0
+}
+
+// IsUnstarted reports whether a task has ended without any attempt that may have started.
+func IsUnstarted(t *wire.Task) bool {
+	mayHaveStarted := func(a *wire.Attempt) bool {
+		wasStopped := a.Result.GetCancelled() && (a.Result.Unstarted || a.Result.StartedNanos == 0)
+		return a.GivenBack == "" && !wasStopped
+	}
+	return IsFinal(t.Status) && t.Status != Unknown && !slices.ContainsFunc(t.Attempts, mayHaveStarted)
+}
+
+// endTurn ends the drain of a member whose last step has succeeded, or whose first step was cancelled
+// before it started. A member that somebody else has drained, too, stays so.
 func (s *State) endTurn(o *Outcome, t *wire.Task) {
 	if Reboots(t) && (t.Status == Succeeded || t.Status == Failed) {
 		s.reviseTurn(o, t.Target, func(t *wire.TurnState) { t.Rebooting = false })
 	}
 	old := s.directory.Find(core.NodeID(t.Target))
-	if !inTurns(t) || t.Status != Succeeded || old == nil || !bytes.Equal(old.Turn, t.Parent) {
+	if !inTurns(t) || old == nil || !bytes.Equal(old.Turn, t.Parent) {
 		return
 	}
-	if _, at := stepOf(t); at != len(stepsOf(t.Spec.Turns))-1 {
+	_, at := stepOf(t)
+	isUnused := at == 0 && t.Status == Cancelled && IsUnstarted(t) && s.features >= core.FeaturesRollouts
+	if !completesTurn(t) && !isUnused {
 		return
 	}
 	m := proto.CloneOf(old)

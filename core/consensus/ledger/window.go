@@ -3,6 +3,7 @@ package ledger
 import (
 	"cmp"
 	"fmt"
+	"iter"
 	"slices"
 
 	"hb/core"
@@ -84,19 +85,21 @@ func (s *State) addElement(o *Outcome, p *wire.Task, n uint32, target core.NodeI
 }
 
 // queuedOf are the elements of a task that wait, in order.
-func (x *index) queuedOf(parent *entry) []*entry {
-	first := parent.submitted()
-	first.n = 1
-	at, _ := x.queued.find(first)
-	rest := x.queued.entries()[at:]
-	end := slices.IndexFunc(rest, func(e *entry) bool {
-		place := e.submitted()
-		return place.at != first.at || place.cause != first.cause || place.n == 0
-	})
-	if end < 0 {
-		end = len(rest)
+func (x *index) queuedOf(parent *entry) []*entry { return slices.Collect(x.eachQueuedOf(parent)) }
+
+// eachQueuedOf yields the entries of queuedOf. The caller must not change the queue meanwhile.
+func (x *index) eachQueuedOf(parent *entry) iter.Seq[*entry] {
+	return func(yield func(*entry) bool) {
+		first := parent.submitted()
+		first.n = 1
+		at, _ := x.queued.find(first)
+		for _, e := range x.queued.entries()[at:] {
+			place := e.submitted()
+			if place.at != first.at || place.cause != first.cause || place.n == 0 || !yield(e) {
+				return
+			}
+		}
 	}
-	return slices.Clone(rest[:end])
 }
 
 // assignedOf are those that a member has, in the order of their grants.

@@ -45,7 +45,7 @@ func (p *Policy) applyLogin(task core.TaskID, e *wire.RunnerExec, spec *wire.Spe
 	if asCaller && as.session.name != spec.By { // a caller without a name has a number, which may be another user's here
 		return Account{Err: fmt.Errorf("has no user with the name %q: --user names another", spec.By)}
 	}
-	e.KeepChildren, e.AllowSetuid, e.Detached = true, true, true
+	e.KeepChildren, e.AllowSetuid = true, true
 	e.Home, e.Rlimits = as.session.home, as.session.rlimits
 	if p.socket != "" {
 		as.Env = slices.Concat(as.Env, []string{"HB_SOCKET=" + p.socket})

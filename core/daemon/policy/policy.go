@@ -146,6 +146,7 @@ func (p *Policy) Apply(task core.TaskID, e *wire.RunnerExec, spec *wire.Spec) (A
 	if err := checkFields(spec); err != nil {
 		return Account{}, err
 	}
+	e.Detached = spec.Exec
 	switch kindOf(spec) {
 	case copyKind:
 		return p.applyCopy(e, spec)

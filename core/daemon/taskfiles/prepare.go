@@ -208,6 +208,9 @@ func (m *Manager) SetPaths(e *wire.RunnerExec, spec *wire.Spec) {
 	if spec.GetFiles() != nil && e.Cwd == "" {
 		e.Cwd = workdir.Path(m.o.DataDir, core.Fence(e.Fence))
 	}
+	if e.DirectoryOf = spec.GetDirectoryOf(); e.DirectoryOf != 0 {
+		e.Cwd = workdir.Path(m.o.DataDir, core.Fence(e.DirectoryOf))
+	}
 	if id := spec.GetInput().GetId(); len(id) > 0 {
 		e.Input = m.store.Path(blobs.ID(id))
 	}

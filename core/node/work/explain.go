@@ -1,6 +1,7 @@
 package work
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
@@ -53,15 +54,21 @@ func (p *Part) Explain(q *wire.Explain) *wire.Explained {
 	}
 	var task core.TaskID
 	copy(task[:], q.Task)
+	if t, known := state.Task(task); known && t.Held { // by its exclusive key
+		holder, _ := state.Holder(t.Spec.Exclusive)
+		answer.Waits = state.WhyKeyIsTaken(t.Spec.Exclusive)
+		if holder != nil {
+			answer.Holder = ledger.Name(holder)
+		}
+		return answer
+	}
 	e := p.dispatcher.Explain(p.view.Now(), q.Spec, task)
 	if q.Spec.All && task.IsZero() {
 		applyPreview(&e, q.Spec, ledger.Preview(state, q.Spec))
 	}
 	answer.Choice, answer.DemandNanos = uint64(e.Choice), int64(e.Demand)
-	if t, known := state.Task(task); known && t.N > 0 && q.Spec.Turns != nil { // a step of a rolling run
-		if why := p.host.TurnWaitReason(core.TaskID(t.Parent)); why != "" {
-			e.Waits, e.Cause = why, core.CauseOther
-		} else if why, cause := state.WhyNotItsTurn(t); why != "" {
+	if t, known := state.Task(task); known && t.N > 0 && q.Spec.Turns != nil {
+		if why, cause := p.whyStepWaits(t); why != "" {
 			e.Waits, e.Cause = why, cause
 		}
 	}
@@ -72,6 +79,38 @@ func (p *Part) Explain(q *wire.Explain) *wire.Explained {
 		answer.Candidates = append(answer.Candidates, candidateToWire(&e.Candidates[i]))
 	}
 	return answer
+}
+
+// whyStepWaits says why a step in a turn waits, or returns "" if that is for the dispatcher to say. If it is another
+// machine's turn at a rolling run, it says what that machine waits for.
+func (p *Part) whyStepWaits(t *wire.Task) (string, core.Cause) {
+	state := p.view.Ledger()
+	if why := p.host.TurnWaitReason(core.TaskID(t.Parent)); why != "" {
+		return why, core.CauseOther
+	}
+	why, cause := state.WhyNotItsTurn(t)
+	if why == "" || !t.Spec.Drains() {
+		return why, cause
+	}
+	for _, step := range state.Elements(core.TaskID(t.Parent)) {
+		if own, ownCause := state.WhyNotItsTurn(step); ownCause == core.CauseOther && step.Status == ledger.Queued {
+			return own + awaitedTasks(state, step), ownCause
+		}
+	}
+	return why, cause
+}
+
+// awaitedTasks names the other tasks that keep the first step of a turn waiting, as the end of a sentence.
+func awaitedTasks(state *ledger.State, step *wire.Task) string {
+	others := state.OpenOn(core.NodeID(step.Target))
+	if len(others) == 0 || ledger.IsCheck(step) && step.Failures > 0 {
+		return ""
+	}
+	text := ", and is drained until task " + ledger.Name(others[0])
+	if len(others) > 1 {
+		return text + fmt.Sprintf(" and %d more have ended", len(others)-1)
+	}
+	return text + " has ended"
 }
 
 // applyPreview corrects the explanation of a new task for all machines by the reasons of ledger.Preview.

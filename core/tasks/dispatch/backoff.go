@@ -34,7 +34,10 @@ func backOff(t *wire.Task, wall int64) time.Duration {
 	}
 	doubled := func(n int) time.Duration { return RetryFirst << min(n-1, 10) }
 	if inRow == 0 && t.Failures > 0 {
-		return ledger.DefaultRetryDelay(t.Failures)
+		return retryDelay(t)
+	}
+	if inRow >= 2 && ledger.IsCheck(t) { // it brings no files
+		return RetryFirst
 	}
 	if inRow < 2 {
 		return 0
@@ -53,6 +56,18 @@ func backOff(t *wire.Task, wall int64) time.Duration {
 	return RetryFirst
 }
 
+// firstCheckPause is the pause after the first failure of a check. It is short, because the check often comes
+// just before a restarted service is ready.
+const firstCheckPause = 100 * time.Millisecond
+
+// retryDelay returns how long a task waits after a failure.
+func retryDelay(t *wire.Task) time.Duration {
+	if ledger.IsCheck(t) {
+		return min(ledger.CheckPause, firstCheckPause<<min(t.Failures-1, 10))
+	}
+	return ledger.DefaultRetryDelay(t.Failures)
+}
+
 // backOffLeft returns what remains of the back-off of a task that has failed under an earlier leader.
 // The time of the failure is that of its member's clock, so the result is at most the whole back-off.
 // A lost attempt has no such time, and its task does not wait.
@@ -65,7 +80,7 @@ func backOffLeft(t *wire.Task, wall int64) time.Duration {
 		return 0
 	}
 	elapsed := time.Duration(wall - last.Result.GetEndedNanos())
-	return max(0, ledger.DefaultRetryDelay(t.Failures)-max(0, elapsed))
+	return max(0, retryDelay(t)-max(0, elapsed))
 }
 
 // delayLeft returns what remains of a task's jitter or retry delay. A clock that has stepped back

@@ -26,6 +26,7 @@ func (m *Machine) startExecs(now core.Instant) {
 		t := l.First().Record(m.opt.Ledger())
 		h := m.fleet.Host(core.NodeID(t.Target))
 		switch {
+		case h != nil && h.IsDown() && ledger.IsCheck(t): // leaveOutUnable ends it
 		case h == nil || now >= m.grants.StartDeadline(now, t):
 			m.leaveOut(now, l, cmp.Or(t.Reason, "the cluster was too slow")+", so the command did not start in time")
 		case ledger.Outdated(t.Spec, h.Row.Row) != "":
@@ -48,7 +49,7 @@ func (m *Machine) endStalledExecs(now core.Instant) {
 	silent := m.grants.SilentExecs(now)
 	for _, l := range lanes {
 		e := l.First()
-		if names := silent[e.Parent]; len(names) >= ledger.MostAtOnce(e.Spec) {
+		if names := silent[e.Parent]; len(names) >= ledger.MostAtOnce(e.Spec) && !ledger.IsCheck(e.Record(m.opt.Ledger())) {
 			m.leaveOut(now, l, "not started, because "+names[0]+" fell silent before its turn")
 		}
 	}

@@ -75,6 +75,9 @@ func (m *Machine) Explain(now core.Instant, spec *wire.Spec, id core.TaskID) Exp
 	if g := m.grants.Of(id); g != nil && g.LacksMemory() {
 		return Explanation{Waits: "its machine does not have that much memory left, until other tasks there end", Cause: core.CauseNoMemory}
 	}
+	if why := m.whyTurnLasts(now, id); why != "" {
+		return Explanation{Waits: why, Cause: core.CauseOther}
+	}
 	defer m.fleet.ForgetEstimates()
 	l := m.opt.Ledger()
 	t, known := l.Task(id)
@@ -106,7 +109,7 @@ func (m *Machine) Explain(now core.Instant, spec *wire.Spec, id core.TaskID) Exp
 	}
 	if isQueued {
 		e.Waits, e.Cause = m.whyWaits(now, r, t, verdicts)
-		if holder, held := l.Holder(t.Spec.Exclusive); held {
+		if holder, held := l.Holder(t.Spec.AttemptKey()); held {
 			e.Holder = ledger.Name(holder)
 		}
 	}

@@ -27,7 +27,7 @@ func (m *Machine) enqueue(now core.Instant, t *wire.Task) {
 
 // enqueueAfter queues a task once its back-off is over.
 func (m *Machine) enqueueAfter(now core.Instant, t *wire.Task, backOff time.Duration) {
-	isPaced := ledger.StepName(t) == "check" // by core/tasks/rolling
+	isPaced := ledger.IsCheck(t) && t.Spec.Drains() // by core/tasks/rolling
 	if backOff > 0 && !isPaced {
 		m.enqueueAt(now, t, now.Add(backOff))
 	} else {

@@ -52,13 +52,13 @@ func (m *Machine) Stalled() (elements []string) {
 		if t.N == 0 || task.ReadyAt(t) > until || seen[core.TaskID(t.Parent)] {
 			continue
 		}
-		if t.Spec.Turns != nil || m.gates.IsParked(t) && !m.gates.AwaitsFiles(t) {
+		if t.Spec.Drains() || ledger.IsCheck(t) || m.gates.IsParked(t) && !m.gates.AwaitsFiles(t) {
 			continue
 		}
 		id := core.TaskID(t.Parent)
 		seen[id] = true
 		parent, _ := l.Task(id)
-		stalled := m.gates.RunningElements(id) == 0 || t.Target != 0 || t.Spec.Exclusive != ""
+		stalled := m.gates.RunningElements(id) == 0 || t.Target != 0 || t.Spec.AttemptKey() != ""
 		if stalled && (len(elements) < maxStalled || parent.GetSchedule() != "" && len(elements) < maxProblems) {
 			elements = append(elements, ledger.Name(t))
 		}

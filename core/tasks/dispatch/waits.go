@@ -35,6 +35,19 @@ func (m *Machine) whyWaits(now core.Instant, r *place.Request, t *wire.Task, ver
 	return text, cause
 }
 
+// whyTurnLasts says what the open grant of hb exec, or of a step in a turn, waits for. It returns "" for all other tasks.
+func (m *Machine) whyTurnLasts(now core.Instant, id core.TaskID) string {
+	g := m.grants.Of(id)
+	switch {
+	case g == nil || g.Host == nil || !g.Spec.Exec && !g.Spec.GetTurns().GetUndrained():
+	case g.Host.IsDown():
+		return g.Host.Name + " does not answer, and the command may still run there"
+	case g.Preparing() && (g.MayDownload(now) || !g.Spec.Exec && g.Payload.Total() > 0):
+		return g.Host.Name + " is getting the task's files"
+	}
+	return ""
+}
+
 // whyNotItsTurn says what holds a task back whatever room the hosts have, or returns "".
 func (m *Machine) whyNotItsTurn(now core.Instant, t *wire.Task) (string, core.Cause) {
 	if m.backlog.incomplete() {
@@ -44,6 +57,14 @@ func (m *Machine) whyNotItsTurn(now core.Instant, t *wire.Task) (string, core.Ca
 		return why, cause
 	}
 	until, isAside := m.queue.AsideUntil(core.TaskID(t.Id))
+	if h := m.fleet.Host(core.NodeID(t.Target)); h != nil && ledger.IsUndrainedCheck(t) {
+		switch {
+		case h.IsDown():
+			return h.Name + " is down, and has not been checked yet", core.CauseOther
+		case t.Failures > 0 && (isAside || t.Spec.Exec):
+			return "the check of " + h.Name + " has failed, and is repeated", core.CauseOther
+		}
+	}
 	if !isAside {
 		return m.gates.WhyNotParallel(t), core.CauseOther
 	}

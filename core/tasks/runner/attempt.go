@@ -67,6 +67,7 @@ type attempt struct {
 
 	boot     string       // of one that reboots this machine: the kernel's boot ID before
 	fetching bool         // its files are on their way
+	fetched  core.Instant // of hb exec: when they arrived, or 0
 	lease    core.Instant // of an exclusive attempt: until when it may run
 	cause    cause
 

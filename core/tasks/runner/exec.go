@@ -1,6 +1,7 @@
 package runner
 
 import (
+	"slices"
 	"time"
 
 	"hb/core"
@@ -25,6 +26,17 @@ func (a *attempt) startBy() core.Instant { return a.lease.Add(core.ExecPermit - 
 // lacksPermit reports whether an attempt needs a permit, and has no valid one.
 func (a *attempt) lacksPermit(now core.Instant) bool {
 	return a.isExec() && (a.lease == 0 || now >= a.startBy())
+}
+
+// giveBackLateExecs gives back the attempts that have had their files for core.ExecStartWithin, and still lack a permit.
+// The leader cannot tell them from those whose download has taken so long.
+func (m *Machine) giveBackLateExecs(now core.Instant) {
+	for _, a := range slices.Clone(m.live) {
+		isLate := a.fetched != 0 && now.Sub(a.fetched) >= core.ExecStartWithin
+		if isLate && a.needsLease() && a.lacksPermit(now) {
+			m.withdraw(a, "it got no permit from a leader")
+		}
+	}
 }
 
 // outlasts reports whether an attempt goes on despite this cause to end it.

@@ -38,6 +38,7 @@ func (m *Machine) fetched(now core.Instant, ev Fetched) {
 		a.fetching = false
 		m.changed()
 		if a.isExec() {
+			a.fetched = now
 			m.leases.Due = now
 		}
 	}

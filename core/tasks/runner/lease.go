@@ -23,6 +23,7 @@ func (m *Machine) askLease(now core.Instant) {
 	if now < m.leases.Due {
 		return
 	}
+	m.giveBackLateExecs(now)
 	var fences []core.Fence
 	for _, a := range m.live {
 		if a.needsLease() {

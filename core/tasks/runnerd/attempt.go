@@ -206,6 +206,9 @@ func (a *attempt) fail(result *wire.Result, fault *core.Fault) {
 // live starts the process, reads what it writes and waits for its end.
 func (a *attempt) live(result *wire.Result) *core.Fault {
 	result.Unstarted = true
+	if fault := a.unsealWorkDir(); fault != nil {
+		return fault
+	}
 	c, fault := a.lookUp(result)
 	if fault != nil {
 		return fault

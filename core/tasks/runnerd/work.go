@@ -1,9 +1,12 @@
 package runnerd
 
 import (
+	"cmp"
 	"os"
 	"time"
 
+	"hb/core"
+	"hb/core/linux"
 	"hb/core/tasks/synced"
 	"hb/core/tasks/workdir"
 )
@@ -25,7 +28,19 @@ func (a *attempt) sealWorkDir() error {
 	if a.exec.User == nil || a.exec.Cwd == "" || a.exec.KeepChildren {
 		return nil
 	}
-	return workdir.Seal(a.dataDir, a.fence, int(a.exec.User.Uid))
+	return workdir.Seal(a.dataDir, cmp.Or(core.Fence(a.exec.DirectoryOf), a.fence), int(a.exec.User.Uid))
+}
+
+// unsealWorkDir opens the directory of an earlier attempt again, if this attempt is a check that runs there.
+func (a *attempt) unsealWorkDir() *core.Fault {
+	if a.exec.User == nil || a.exec.DirectoryOf == 0 {
+		return nil
+	}
+	err := workdir.Unseal(a.dataDir, core.Fence(a.exec.DirectoryOf), int(a.exec.User.Uid), int(a.exec.User.Gid))
+	if err != nil {
+		return startFault("cannot open the directory of the command: %v", linux.Errno(err))
+	}
+	return nil
 }
 
 // hasDir reports whether the attempt runs in a directory of its own.

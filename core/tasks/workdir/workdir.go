@@ -95,6 +95,24 @@ func Seal(dataDir string, f core.Fence, uid int) error {
 	return os.Chmod(dir, sealedMode)
 }
 
+// Unseal undoes Seal. It returns an error if the directory is that of another user.
+func Unseal(dataDir string, f core.Fence, uid, gid int) error {
+	dir := Path(dataDir, f)
+	info, err := os.Stat(dir)
+	switch {
+	case err != nil:
+		return err
+	case User(info) != uid:
+		return syscall.EACCES
+	case info.Mode() != sealedMode:
+		return nil
+	}
+	if err := os.Chmod(dir, 0o700); err != nil {
+		return err
+	}
+	return os.Chown(dir, uid, gid)
+}
+
 // User returns the ID of the user whose attempt runs, or ran, in a directory.
 func User(dir fs.FileInfo) int {
 	stat := dir.Sys().(*syscall.Stat_t)

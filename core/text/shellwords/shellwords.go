@@ -23,6 +23,14 @@ func CheckArgv(line string) []string {
 	return []string{"/bin/sh", "-c", line}
 }
 
+// CheckLine returns the line of a check whose command is argv. It is the inverse of CheckArgv.
+func CheckLine(argv []string) string {
+	if len(argv) == 3 && argv[0] == "/bin/sh" && argv[1] == "-c" {
+		return argv[2]
+	}
+	return strings.Join(argv, " ")
+}
+
 // Syntax returns the first word that looks as if it was written for a shell, or "". It ignores
 // what is common in URLs and regular expressions: ?, a single inner &, a final $, brackets, and
 // a * outside a path.

@@ -74,8 +74,8 @@ func (k *Keeper) Why(t *wire.Task) (string, core.Cause) {
 	if k.awaitsOldLeases(t.Spec) {
 		return "a task from before the restore or recovery may hold its key for a few more seconds", core.CauseOther
 	}
-	if holder, held := l.Holder(t.Spec.Exclusive); held {
-		return fmt.Sprintf("task %s holds %q", ledger.Name(holder), t.Spec.Exclusive), core.CauseKey
+	if why := l.WhyKeyIsTaken(t.Spec.AttemptKey()); why != "" {
+		return why, core.CauseKey
 	}
 	if k.isPaused(t) {
 		return "its schedule was paused during its delay, and holds it until hb schedule resume", core.CauseBackoff

@@ -9,8 +9,8 @@ import (
 
 // AddPlan counts the keys of a plan, and its place of --parallel.
 func (k *Keeper) AddPlan(p *fleet.Plan) {
-	if p.Spec.Exclusive != "" {
-		k.exclusive[p.Spec.Exclusive] = true
+	if p.Spec.AttemptKey() != "" {
+		k.exclusive[p.Spec.AttemptKey()] = true
 	}
 	for _, key := range p.Spec.AtMost {
 		k.atMost[key.Name]++
@@ -22,7 +22,7 @@ func (k *Keeper) AddPlan(p *fleet.Plan) {
 
 // RemovePlan undoes AddPlan.
 func (k *Keeper) RemovePlan(p *fleet.Plan) {
-	delete(k.exclusive, p.Spec.Exclusive)
+	delete(k.exclusive, p.Spec.AttemptKey())
 	for _, key := range p.Spec.AtMost {
 		decrement(k.atMost, key.Name)
 	}
@@ -64,7 +64,7 @@ func (k *Keeper) KeyTaken(spec *wire.Spec) bool {
 	if key, _ := k.opt.Ledger().Crowded(spec, func(key string) int { return k.atMost[key] }); key != "" {
 		return true
 	}
-	if spec.Exclusive == "" {
+	if spec.AttemptKey() == "" {
 		return false
 	}
 	_, held := k.opt.Ledger().Holder(spec.Exclusive)

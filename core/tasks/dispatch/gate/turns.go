@@ -27,11 +27,15 @@ func (k *Keeper) awaitsPredecessor(info *task.Info) bool {
 		return task.WasGivenBack(k.unplanned(info.Parent, info.N-1)) // otherwise their lane keeps the order
 	}
 	ordered := len(spec.Among) > 0 && spec.Parallel > 0
-	if !ordered || spec.Exec || spec.Turns != nil { // the dispatcher and package rolling keep the order of these
+	if !ordered || spec.Exec || spec.Drains() { // the dispatcher and package rolling keep the order of these
 		return false
 	}
-	for n := info.N; n > 1; n-- {
-		t := k.unplanned(info.Parent, n-1)
+	steps := ledger.StepsPerTurn(spec)
+	if (info.N-1)%steps != 0 { // the turn of its machine has begun
+		return false
+	}
+	for n := info.N; n > steps; n -= steps {
+		t := k.unplanned(info.Parent, n-steps)
 		if t == nil || len(t.Attempts) > 0 && !task.WasGivenBack(t) {
 			continue
 		}

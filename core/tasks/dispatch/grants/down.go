@@ -33,6 +33,7 @@ const (
 // takeFromAbsent takes a grant back from a machine that is not up, as soon as it may.
 func (tr *Tracker) takeFromAbsent(now core.Instant, g *Grant) {
 	h := g.Host
+	g.exec.filesTime = 0
 	var why string
 	switch {
 	case h == nil:

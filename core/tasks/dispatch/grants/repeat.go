@@ -60,7 +60,7 @@ func (tr *Tracker) sendGrant(now core.Instant, g *Grant) {
 		tr.takeBack(now, g, "its node restarted", true)
 		return
 	}
-	spec, key := ledger.WithoutLease(t, specOf(t))
+	spec, key := ledger.WithoutLease(t, tr.specOf(t))
 	tr.opt.Emit(Send{g.node, &wire.Grant{
 		Task:          g.Task[:],
 		Attempt:       open.N,
@@ -77,7 +77,7 @@ func (tr *Tracker) sendGrant(now core.Instant, g *Grant) {
 }
 
 // specOf returns what the runner of an attempt is told to do. The process of an element learns its number.
-func specOf(t *wire.Task) *wire.Spec {
+func (tr *Tracker) specOf(t *wire.Task) *wire.Spec {
 	if t.N == 0 && len(t.Spec.Avoid) == 0 {
 		return t.Spec
 	}
@@ -88,6 +88,8 @@ func specOf(t *wire.Task) *wire.Spec {
 	if t.N == 0 {
 		return spec
 	}
+	spec.Exclusive = spec.AttemptKey()
+	spec.DirectoryOf = tr.opt.Ledger().DirectoryOf(t)
 	spec.Env = append(spec.Env, fmt.Sprintf("%s=%d", ledger.EnvArrayIndex, t.N), ledger.EnvArrayID+"="+core.TaskID(t.Parent).String())
 	return spec
 }

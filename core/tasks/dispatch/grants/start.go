@@ -102,7 +102,7 @@ func (tr *Tracker) checkStart(now core.Instant, g *Grant) {
 		limit = AbandonOnceAfter
 	}
 	// A step of a rolling run is for that machine alone, and has its own time limit.
-	if waited >= limit && g.Spec.Turns == nil {
+	if waited >= limit && !g.Spec.Drains() {
 		tr.abandon(now, g, why+", and did not give it back")
 	}
 }

@@ -202,10 +202,10 @@ func (tr *Tracker) Open(now core.Instant, t *wire.Task, r *fleet.Run, inherited 
 	}
 	tr.grants[r.Task] = g
 	if t.Spec.Exec {
-		g.exec = execState{deadline: tr.StartDeadline(now, t), permitted: inherited}
+		g.exec = execState{deadline: tr.StartDeadline(now, t), permitted: inherited, filesTime: filesTime(ledger.StepSpec(t))}
 	}
 	if h := r.Host; h != nil {
-		g.exempt = t.Spec.Exec || h.Row.Evict && t.Spec.Turns != nil
+		g.exempt = t.Spec.Exec || h.Row.Evict && t.Spec.Drains()
 		g.killed = inherited && g.mustEnd() // by an earlier leader
 	}
 	tr.repeat(now, g)

@@ -129,7 +129,7 @@ func (c *Chooser) isNamed(spec *wire.Spec, h *fleet.Host) bool {
 }
 
 // isEvicting reports whether a drain would take the grant back at once. Other tasks find the host Unsuitable.
-func (p pair) isEvicting() bool { return p.h.Row.Evict && p.r.Pinned() && p.r.Spec.Turns == nil }
+func (p pair) isEvicting() bool { return p.h.Row.Evict && p.r.Pinned() && !p.r.Spec.Drains() }
 
 func (p pair) isOutdated() bool {
 	row := p.h.Row.Row

@@ -49,7 +49,7 @@ func (q *Queue) NeedClass(spec *wire.Spec) (class string) {
 
 // AwaitKeys makes the entry's next lane one for tasks with the same keys.
 func (e *Entry) AwaitKeys() {
-	e.keys = strconv.Quote(e.Spec.Exclusive)
+	e.keys = strconv.Quote(e.Spec.AttemptKey())
 	for _, key := range e.Spec.AtMost {
 		e.keys += fmt.Sprintf(" %q=%d", key.Name, key.Amount)
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"hb/core"
+	"hb/core/consensus/ledger"
 	"hb/core/wire"
 )
 
@@ -24,7 +25,7 @@ func PayloadOf(t *wire.Task) Payload {
 	spec := t.Spec
 	files := min(spec.GetFiles().GetSize(), core.MaxBlobSize)
 	input := min(spec.GetInput().GetSize(), core.MaxBlobSize)
-	if files+input == 0 {
+	if files+input == 0 || ledger.IsCheck(t) {
 		return Payload{}
 	}
 	p := Payload{Input: input}

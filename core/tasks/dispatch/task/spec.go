@@ -22,11 +22,11 @@ func BringsFiles(s *wire.Spec) bool {
 }
 
 // HasKeys reports whether a task has an exclusive or at-most key.
-func HasKeys(s *wire.Spec) bool { return s.Exclusive != "" || len(s.AtMost) > 0 }
+func HasKeys(s *wire.Spec) bool { return s.Leased() }
 
 // ShareKey reports whether two tasks have an exclusive or at-most key in common.
 func ShareKey(a, b *wire.Spec) bool {
-	if a.Exclusive != "" && a.Exclusive == b.Exclusive {
+	if a.AttemptKey() != "" && a.AttemptKey() == b.AttemptKey() {
 		return true
 	}
 	return slices.ContainsFunc(a.AtMost, func(key *wire.Amount) bool { return AmountOf(b.AtMost, key.Name) > 0 })
