@@ -5,34 +5,74 @@ import (
 
 	"hb/commands/call"
 	"hb/commands/tasks/follow"
+	"hb/commands/tasks/taskopt"
 	"hb/core"
 	"hb/core/api"
 	"hb/core/client"
+	"hb/core/consensus/ledger"
 	"hb/core/text/shellwords"
 )
 
-// setCheck reads the --check of a rolling run: a defined task and its arguments, or else a line
-// as for hb lock --check.
-func setCheck(c *call.Call, cl *client.Client, turns *api.Turns, line string) error {
-	if turns.Check = strings.Fields(line); len(turns.Check) == 0 {
-		return nil
+// readCheck reads the --check of a task for all machines: a defined task and its arguments, or else a line
+// as for hb lock --check. It returns nil for an empty line.
+func readCheck(c *call.Call, cl *client.Client, line string) (*api.Check, error) {
+	check := &api.Check{Argv: strings.Fields(line)}
+	if len(check.Argv) == 0 {
+		return nil, nil
 	}
 	ctx, cancel := c.WaitContext()
 	defer cancel()
 	defined, err := cl.Defined(ctx)
 	if err != nil && !c.Bool("dry-run") && !c.Bool("explain") {
-		return follow.IdleError(ctx, err)
+		return nil, follow.IdleError(ctx, err)
 	} else if err != nil {
-		return err
+		return nil, err
 	}
-	switch turns.Named = defined.Has(turns.Check[0]); {
-	case turns.Named || !shellwords.NeedsShell(turns.Check):
-		c.WarnOfShellSyntax("check", turns.Check, !turns.Named)
+	switch check.Named = defined.Has(check.Argv[0]); {
+	case check.Named || !shellwords.NeedsShell(check.Argv):
+		c.WarnOfShellSyntax("check", check.Argv, !check.Named)
 	case len(defined.Free) == 0:
-		return core.Faultf(core.CodeTaskLost, "--check needs a shell, and no member may run one").
+		return nil, core.Faultf(core.CodeTaskLost, "--check needs a shell, and no member may run one").
 			WithHint("define the check under [tasks.NAME] in hb.toml, or set allow_exec = true under [node]")
 	default:
-		turns.Check = shellwords.CheckArgv(line)
+		check.Argv = shellwords.CheckArgv(line)
+	}
+	return check, nil
+}
+
+// addTurns adds --drain and --check to a job.
+func addTurns(c *call.Call, cl *client.Client, job *client.Job, o *taskopt.Options) error {
+	check, err := readCheck(c, cl, o.CheckLine)
+	if err != nil {
+		return err
+	}
+	if check != nil && !check.Named {
+		check.Dir = o.Cwd
+		if job.OwnDirectory {
+			check.Dir = ledger.OwnDirectory
+		}
+	}
+	if o.Drain {
+		o.Follow.Turns = &api.Turns{Reboot: o.Reboot}
+	}
+	isNew := check != nil && (!o.Drain || job.OwnDirectory) // hb 0.12 takes no check in a spec
+	switch {
+	case isNew && hasRollouts(c, cl):
+		job.Spec.Check = check
+	case check != nil && o.Drain:
+		o.Follow.Turns.Check, o.Follow.Turns.Named = check.Argv, check.Named
+	case check != nil:
+		return call.Usagef("--check works without --drain only once all members run hb 0.13")
+	}
+	if o.Drain {
+		o.Follow.Turns.Spec = job.Spec
 	}
 	return nil
+}
+
+// hasRollouts reports whether the cluster has reached core.FeaturesRollouts. If the node does not answer, it
+// reports true, and the next request fails with the cause.
+func hasRollouts(c *call.Call, cl *client.Client) bool {
+	status, err := call.Ask(c, cl.Status)
+	return err != nil || status.Features.Cluster >= int(core.FeaturesRollouts)
 }

@@ -79,6 +79,7 @@ Examples:
 			&cli.BoolFlag{Name: "follow", Aliases: []string{"f"}, Usage: "keep printing until the task has ended"},
 			&cli.UintFlag{Name: "tail", Aliases: []string{"n"}, Usage: "print only the last `N` lines of stdout, and of stderr, for each element; with --follow, also all later ones"},
 			&cli.BoolFlag{Name: "all-attempts", Usage: "print the output of every attempt, one after another"},
+			&cli.BoolFlag{Name: "no-names", Aliases: []string{"N"}, Usage: "print the output as it is, without the name of its machine in front of each line"},
 			&cli.BoolFlag{Name: "no-reconnect", Usage: "end when the node stops, instead of waiting for its restart"},
 			staleFlag(),
 		},
@@ -103,7 +104,7 @@ func runLogs(c *call.Call) error {
 		run, err = findByName(ctx, c, cl, name, unheard)
 		return run, hintAtJournal(ctx, cl, name, err)
 	}
-	o := follow.LogOptions{Follow: c.Bool("follow"), AllAttempts: c.Bool("all-attempts"), Resolve: resolve}
+	o := follow.LogOptions{Follow: c.Bool("follow"), AllAttempts: c.Bool("all-attempts"), NoNames: c.Bool("no-names"), Resolve: resolve}
 	if c.IsSet("tail") {
 		o.Tail = new(int(min(c.Uint("tail"), math.MaxInt32)))
 	}

@@ -49,6 +49,13 @@ func showTask(c *call.Call, id string, ask func(context.Context, *client.Client,
 	if c.Format != "plain" {
 		addChanges(ctx, c, cl, task)
 	}
+	silent := follow.SilentMachines(ctx, cl, task)
+	if c.Command.Name == "cancel" && task.Exec { // a script may not look at the record
+		for _, sentence := range silent {
+			c.Console().Notef("hb: %s; hb ends it if that machine returns within an hour", render.Safe(sentence))
+		}
+		silent = nil
+	}
 	switch {
 	case c.IsJSON():
 		return render.JSON(c.Stdout, task)
@@ -59,7 +66,7 @@ func showTask(c *call.Call, id string, ask func(context.Context, *client.Client,
 	if e := cl.WaitingElement(ctx, task); task.Waiting == nil && e != nil {
 		task.Waiting, task.WaitingCause = e.Waiting, e.WaitingCause
 	}
-	return printTask(c, task, append(follow.SilentMachines(ctx, cl, task), follow.Problems(ctx, cl, task)...))
+	return printTask(c, task, append(silent, follow.Problems(ctx, cl, task)...))
 }
 
 // printTask prints a task's properties, its attempts and the tail of its output.

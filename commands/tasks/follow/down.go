@@ -32,11 +32,14 @@ func downMachines(ctx context.Context, cl *client.Client, names []string) []api.
 // SilentMachines returns a sentence for each machine that is down while a task is assigned to it.
 func SilentMachines(ctx context.Context, cl *client.Client, t *api.Task) []string {
 	var names []string
-	if t.Status == api.Assigned && len(t.Attempts) > 0 {
+	isOut := func(status string) bool {
+		return status == api.Assigned || t.Exec && (status == api.Running || status == api.Cancelling)
+	}
+	if isOut(t.Status) && len(t.Attempts) > 0 {
 		names = append(names, t.Attempts[len(t.Attempts)-1].Node)
 	}
 	for _, e := range t.Elements {
-		if e.Status == api.Assigned {
+		if isOut(e.Status) {
 			names = append(names, render.Text(e.Node))
 		}
 	}

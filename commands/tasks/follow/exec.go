@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"hb/commands/console"
 	"hb/commands/render"
 	"hb/core"
 	"hb/core/api"
@@ -22,7 +21,7 @@ func (r *run) isExec() bool { return r.job != nil && r.job.Spec.Exec }
 
 // patience returns how long the run waits for a silent machine, or 0 for no limit.
 func (r *run) patience() time.Duration {
-	if r.isExec() {
+	if r.isExec() || r.isCopy() {
 		return core.ExecPatience
 	}
 	return 0
@@ -36,8 +35,9 @@ func (r *run) leaveSilent(ctx context.Context, id string, p *elementPrinter) err
 	record, err := r.client.Task(ctx, id)
 	what := "silent"
 	if err != nil {
-		record, what = p.started, "out of this node's reach"
+		record, what = r.record, "out of this node's reach"
 	}
+	r.record = record
 	err = p.summarize(record)
 	if err != nil {
 		return err
@@ -50,23 +50,12 @@ func (r *run) leaveSilent(ctx context.Context, id string, p *elementPrinter) err
 		}
 	}
 	slices.Sort(names)
-	who := cmp.Or(hostlist.Some(names), "the cluster")
+	who := cmp.Or(hostlist.Some(slices.Compact(names)), "the cluster")
+	if r.isCopy() {
+		return core.Faultf(core.CodeTaskLost, "stopped waiting for %s, %s for %s", who, what, core.FormatDuration(core.ExecPatience))
+	}
 	return core.Faultf(core.CodeTaskLost, "stopped waiting for %s, %s for %s; hb does not end the command there", who, what, core.FormatDuration(core.ExecPatience)).
 		WithHint("hb task wait %s waits for the result, and hb logs %[1]s prints the output", id)
-}
-
-// noteUnstarted names the machines of hb exec whose turn was cancelled.
-func noteUnstarted(c *console.Console, task *api.Task) {
-	var names []string
-	for _, e := range task.Elements {
-		if e.Status == api.Cancelled {
-			names = append(names, Label(task, &e))
-		}
-	}
-	if len(names) > 0 {
-		slices.Sort(names)
-		c.Notef("not started: %s", render.Safe(hostlist.Some(names)))
-	}
 }
 
 // mayExec reports whether the caller could run this command with hb exec instead.

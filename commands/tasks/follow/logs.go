@@ -15,6 +15,7 @@ import (
 type LogOptions struct {
 	Follow      bool
 	AllAttempts bool
+	NoNames     bool
 	// Tail, unless nil, is how many last lines of each stream of each element are printed.
 	Tail *int
 	// Timeout is how long the node may stay silent; 0 means no limit. Time that the reader of
@@ -26,7 +27,7 @@ type LogOptions struct {
 
 // Logs prints the output of a task, or of all its elements.
 func Logs(ctx context.Context, c *console.Console, cl *client.Client, id string, o LogOptions) (err error) {
-	r := &run{Options: Options{KeepOrder: true, AllAttempts: o.AllAttempts}, attached: true, console: c, client: cl, noWait: !o.Follow, salvage: !c.IsJSON()}
+	r := &run{Options: Options{KeepOrder: true, AllAttempts: o.AllAttempts, NoNames: o.NoNames}, attached: true, console: c, client: cl, noWait: !o.Follow, salvage: !c.IsJSON()}
 	if o.Timeout > 0 {
 		silent := core.Faultf(core.CodeTimeout, "no answer in time").WithHint("--timeout gives the node longer")
 		var cancel context.CancelCauseFunc
@@ -54,7 +55,7 @@ func Logs(ctx context.Context, c *console.Console, cl *client.Client, id string,
 	if task.HasLines() {
 		p = &linePrinter{c: c, id: task.ID, elements: record.Elements, progress: &progress{bar: new(console.Bar)}}
 	} else if task.HasElements() {
-		p = &elementPrinter{c: c, logs: true}
+		p = &elementPrinter{c: c, run: r, logs: true}
 	}
 	if o.Tail != nil && o.Follow {
 		if p, err = skipToTail(ctx, task, p, *o.Tail); err != nil {
@@ -74,7 +75,7 @@ func Logs(ctx context.Context, c *console.Console, cl *client.Client, id string,
 	if err == nil && end.Incomplete {
 		return core.Faultf(core.CodeTaskLost, "some of the output of task %s is missing here", task.ID)
 	}
-	return err
+	return r.withGarbled(err)
 }
 
 // findRecord returns the record of a task, and the context in which to read its output. A task that has ended

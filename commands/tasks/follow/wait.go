@@ -52,16 +52,18 @@ func Wait(ctx context.Context, c *console.Console, cl *client.Client, id string)
 	return r.finishSingle(ctx, task, end, err)
 }
 
-// noteUnfinished names the machines on which a task with --all did not start or was cancelled.
-// For a rolling run, it also names those that are still drained.
+// noteUnfinished names the machines on which a task with --all did not start or was cancelled. For a rollout, it
+// lists all machines by their states, and names those that are still drained.
 func noteUnfinished(ctx context.Context, c *console.Console, cl *client.Client, task *api.Task) {
 	noteMissing(c, task, false)
 	if len(task.Elements) > 0 && task.Elements[0].Step != nil {
-		noteLeftOut(c, task)
 		noteDrained(ctx, c, cl, task, "%s is drained") // it may have been drained after the run
+	}
+	if isRollout(task) {
+		noteMachines(c, task)
 		return
 	}
-	var cancelled []string // only a step's record says whether it had started
+	var cancelled []string
 	for _, e := range task.Elements {
 		name := Label(task, &e)
 		missing := slices.ContainsFunc(task.Missing, func(m api.Missing) bool { return m.Node == name })

@@ -3,6 +3,7 @@ package taskopt
 import (
 	"cmp"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"hb/commands/call"
@@ -163,7 +164,7 @@ func (o *Options) readElements(spec *api.Spec) (err error) {
 	if err := o.checkEach(); err != nil {
 		return err
 	}
-	listed := hostlist.IsList(spec.On) || spec.Exec && spec.On != "" || o.Drain && spec.On != "" && spec.On != "@leader" && !spec.All
+	listed := hostlist.IsList(spec.On) || spec.Exec && spec.On != "" || (o.Drain || o.Given["check"]) && spec.On != "" && spec.On != "@leader" && !spec.All
 	if _, err := hostlist.Expand(spec.On); listed && err != nil {
 		return call.Usagef("--on %s: %v", spec.On, err)
 	}
@@ -197,8 +198,18 @@ func (o *Options) readElements(spec *api.Spec) (err error) {
 		return call.Usagef("--fetch does not work with --drain").WithHint("hb fetch gets it later, if the task has a directory of its own, as --send gives it one")
 	case o.Drain && !o.Wait:
 		return call.Usagef("--drain is for hb run, and --wait")
-	case (o.Given["check"] || o.Reboot) && !o.Drain:
-		return call.Usagef("--check and --reboot are for --drain")
+	case o.Reboot && !o.Drain:
+		return call.Usagef("--reboot is for --drain")
+	case o.Given["check"] && !spec.All:
+		return call.Usagef("--check is for --all, or for the machines that --on names")
+	case o.Given["check"] && strings.TrimSpace(o.CheckLine) == "" && !o.Drain:
+		return call.Usagef("--check has no command").WithHint("leave the flag out, or give it a command")
+	case o.Given["exclusive"] && spec.Exec && spec.Exclusive == "":
+		return call.Usagef("--exclusive has no key").WithHint("leave the flag out, or give it a key")
+	case o.Follow.NoNames && o.Follow.Fold:
+		return call.Usagef("-N and --fold contradict each other")
+	case o.Follow.NoNames && !o.Wait:
+		return call.Usagef("-N is for hb run, and --wait")
 	}
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"hb/core/api"
+	"hb/core/text/shellwords"
 )
 
 // A Setting is an option of a stored task that does not have its default value.
@@ -158,4 +159,11 @@ func storedMaxFailures(s *api.Spec) any {
 		return "all"
 	}
 	return s.MaxFailures
+}
+
+func storedCheck(s *api.Spec) any {
+	if s.Check == nil {
+		return ""
+	}
+	return shellwords.CheckLine(s.Check.Argv)
 }

@@ -19,7 +19,7 @@ type Options struct {
 	Send, Fetch, Exclude   []string
 	Stdin, Null, AllEnv    bool
 	Drain, Reboot          bool
-	Check                  string
+	CheckLine              string // --check
 	Follow                 follow.Options
 	Wait, DryRun, Explain  bool
 
@@ -162,12 +162,14 @@ func (o *Options) table() []group {
 				usage: "with --each: start the lines and print their output in the order of the list"},
 			{name: "fold", field: &o.Follow.Fold, in: Run | Submit,
 				usage: "with --all or --array: print identical output only once, as web[1-9] (9): ..."},
+			{name: "no-names", short: "N", field: &o.Follow.NoNames, in: Run | Submit,
+				usage: "with --all or --array: print the output as it is, without the name of the member in front of each line"},
 			{name: "drain", field: &o.Drain, in: Run | Submit,
 				usage: "with --all: drain each member before it runs the task; take the members one at a time (or --parallel N at once), and the leader last"},
 			{name: "reboot", field: &o.Reboot, in: Run | Submit,
 				usage: "with --drain: reboot each member, after the command if there is one; the key \"reboot\" in hb.toml says how"},
-			{name: "check", field: &o.Check, in: Run | Submit,
-				usage: "with --drain: run `COMMAND` on each member afterwards, and go on only if it succeeds; COMMAND is a named task or a command line; hb retries it for up to a minute; set --time-limit in case it hangs"},
+			{name: "check", field: &o.CheckLine, in: Run | Submit, shown: places{115, 0, 0}, stored: storedCheck,
+				usage: "with --all: run `COMMAND` on each member afterwards, and count the member as failed unless it succeeds; COMMAND is a named task or a command line; hb retries it for up to a minute"},
 		}},
 		{"What hb does", []option{
 			{name: "wait", field: &o.Wait, in: Submit,
