@@ -18,12 +18,15 @@ func brings(s *wire.Spec) bool {
 func (c *children) fetch(g *wire.Grant) {
 	fence, luck := core.Fence(g.Fence), c.h.luck
 	c.fetching[fence] = true
-	c.h.ifRunning(time.Duration(luck.ExpFloat64()*float64(200*time.Millisecond)), func() {
+	slow := c.h.w.referee.fetchTakes
+	c.h.ifRunning(slow+time.Duration(luck.ExpFloat64()*float64(200*time.Millisecond)), func() {
 		got := node.FilesFetched{Fence: fence}
-		switch luck.IntN(12) {
-		case 0:
+		switch n := luck.IntN(12); {
+		case slow > 0:
+			c.files[fence] = true
+		case n == 0:
 			got.Why = "its files could not be copied to this member"
-		case 1:
+		case n == 1:
 			got.Why, got.Lost = "no member has its files any more", true
 			if c.fetching[fence] { // its end counts as that of a command that is not there
 				c.h.w.referee.executed(&child{
@@ -38,3 +41,6 @@ func (c *children) fetch(g *wire.Grant) {
 		c.h.step(got)
 	})
 }
+
+// DelayFetches makes the files of each task take d longer to reach a machine. They then always arrive.
+func (w *World) DelayFetches(d time.Duration) { w.referee.fetchTakes = d }

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"encoding/binary"
+	"time"
 
 	"github.com/cespare/xxhash/v2"
 
@@ -35,8 +36,9 @@ type referee struct {
 	fences   fenceBook
 	ledger   *ledger.State
 
-	handOvers handOverBook
-	resumes   resumeBook
+	handOvers  handOverBook
+	resumes    resumeBook
+	fetchTakes time.Duration // see World.DelayFetches
 	// onOutcome, if set, sees what each command of the agreed log has done.
 	onOutcome func(*ledger.Outcome)
 	// onStart, if set, sees each process that starts.
