@@ -63,8 +63,10 @@ func listLocks(c *call.Call) error {
 // newLockTable returns an empty table for the rows of lockRows.
 func newLockTable() *render.Table {
 	return &render.Table{
-		Header: []string{"NAME", "NODE", "FENCE", "SINCE", "WAITING", "ADDRESS", "USER", "WAITERS"},
-		Drop:   []string{"USER", "FENCE", "SINCE", "WAITERS", "ADDRESS"},
+		Header:   []string{"NAME", "NODE", "FENCE", "SINCE", "WAITING", "ADDRESS", "USER", "WAITERS", "PID", "COMMAND"},
+		Shrink:   []string{"COMMAND"},
+		ShrinkTo: 24,
+		Drop:     []string{"USER", "FENCE", "SINCE", "COMMAND", "PID", "WAITERS", "ADDRESS"},
 	}
 }
 
@@ -86,12 +88,17 @@ func lockRows(c *call.Call, l *api.LockRecord) (rows [][]string) {
 	}
 	count, names := fmt.Sprint(len(waiters)), strings.Join(waiters, ",")
 	for _, x := range l.Sessions {
-		if x.Held {
-			rows = append(rows, []string{l.Name, x.Node, render.Text(x.Fence), c.FormatTime(&x.Since), count, strings.Join(x.Addresses, ","), x.User, names})
+		if !x.Held {
+			continue
 		}
+		pid := ""
+		if x.PID != 0 {
+			pid = fmt.Sprint(x.PID)
+		}
+		rows = append(rows, []string{l.Name, x.Node, render.Text(x.Fence), c.FormatTime(&x.Since), count, strings.Join(x.Addresses, ","), x.User, names, pid, x.Command})
 	}
 	if len(rows) == 0 {
-		return [][]string{{l.Name, "", "", "", count, "", "", names}}
+		return [][]string{{l.Name, "", "", "", count, "", "", names, "", ""}}
 	}
 	return rows
 }

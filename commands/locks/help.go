@@ -11,6 +11,10 @@ need not create a lock before you use it.
 A lock only keeps runs from overlapping. If each machine's cron starts a short
 job under it, each may run the job in turn. To run it once, use hb schedule.
 
+hb lock --list shows the member, the user and the CMD of each holder. The PID is
+that of hb lock on that member; a holder that uses --via has none. Every user who
+may read the list sees CMD with its arguments, so put no password there.
+
 WAITING
 
 With -n or -w, hb gives up if the lock is not free in time. It then prints

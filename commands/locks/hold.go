@@ -44,6 +44,7 @@ func holdConfig(c *call.Call, want api.NewLock) (cfg holdd.Config, err error) {
 	}
 	if len(c.Rest) > 0 {
 		cfg.Options.Command = c.Rest[0]
+		cfg.Request.Command = shellwords.JoinLiteral(c.Rest...)
 	}
 	cfg.Programs[hold.Command], err = findProgram(c.Rest)
 	reportFailedStart(c, want.Name, err)

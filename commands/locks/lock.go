@@ -32,7 +32,7 @@ func LockCommand() *cli.Command {
 			&cli.DurationFlag{Name: "lease", Usage: "if this machine fails, the lock becomes free after `DURATION`: 2s to 10s (default: 10s, with --address 2.5s)"},
 			&cli.StringFlag{Name: "standby", Usage: "run `COMMAND`, split at spaces, until this machine has the lock"},
 			&cli.DurationFlag{Name: "standby-timeout", Usage: "kill the standby if it still runs `DURATION` after SIGTERM (default: 30s)"},
-			&cli.BoolFlag{Name: "list", Usage: "list the locks that are held, and who waits for them"},
+			&cli.BoolFlag{Name: "list", Usage: "list the locks that are held, who holds them, and who waits for them"},
 			serviceFlag(),
 			&cli.StringSliceFlag{Name: "address", Usage: "while this machine holds the lock, give it `ADDRESS/BITS@INTERFACE`; can be repeated"},
 			&cli.StringFlag{Name: "check", Usage: "release the lock when `COMMAND` fails twice in a row"},

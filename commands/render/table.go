@@ -2,6 +2,7 @@ package render
 
 import (
 	"bytes"
+	"cmp"
 	"io"
 	"slices"
 
@@ -23,6 +24,8 @@ type Table struct {
 	// Shrink names the columns that may be cut to fit a terminal, Drop those
 	// that may be left out, in that order.
 	Shrink, Drop []string
+	// ShrinkTo is the width below which no column is cut; 0 means minWidth.
+	ShrinkTo int
 	// Paint names the column whose words are coloured by what they mean, if any.
 	Paint string
 	// Least are the widths that the columns have also where nothing so wide stands in them;
@@ -139,10 +142,11 @@ func (t *Table) widths(rows [][]string, columns []int, width int) (widths []int,
 		widths = append(widths, needed)
 		total += needed + gap
 	}
+	floor := cmp.Or(t.ShrinkTo, minWidth)
 	for total > width {
 		most := -1
 		for j, i := range columns {
-			if slices.Contains(t.Shrink, t.Header[i]) && widths[j] > minWidth && (most < 0 || widths[j] > widths[most]) {
+			if slices.Contains(t.Shrink, t.Header[i]) && widths[j] > floor && (most < 0 || widths[j] > widths[most]) {
 				most = j
 			}
 		}

@@ -11,6 +11,10 @@ import (
 	"hb/core/api"
 )
 
+// maxLockCommand is how many bytes of a command line are sent with the request for a lock. The node
+// keeps fewer, and would refuse a request with a very long URL.
+const maxLockCommand = 512
+
 // Locks lists the locks that somebody has.
 func (c *Client) Locks(ctx context.Context) (*api.Locks, error) {
 	return get[api.Locks](ctx, c, "/v1/locks")
@@ -30,6 +34,9 @@ func (c *Client) Lock(ctx context.Context, want api.NewLock, each func(*api.Lock
 	}
 	if want.Prefer != "" {
 		query.Set("prefer", want.Prefer)
+	}
+	if want.Command != "" {
+		query.Set("command", core.Shorten(want.Command, maxLockCommand))
 	}
 	if want.Direct {
 		query.Set("direct", "true")

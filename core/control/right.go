@@ -44,6 +44,8 @@ type Caller struct {
 	Right Right
 	// Who he is, in words.
 	Who string
+	// PID is the caller's process, or 0 if that is unknown.
+	PID int
 	// Name gives what this machine calls him, by which he is known on others, too. That may
 	// take some seconds. Nil: nobody knows.
 	Name func() string

@@ -149,7 +149,7 @@ func TestAClusterWithAReleasedMemberTakesOnlyWhatThatCanApply(t *testing.T) {
 		answer[tasks.Submitted](t, w, w.Ask(0, tasks.Submit{Task: w.mintTask(), Spec: runnable(unsaid[name])}))
 	}
 	answer[tasks.Submitted](t, w, w.Ask(0, tasks.Submit{Task: w.mintTask(), Spec: runnable(nil), NameGiven: true}))
-	lock := w.Ask(1, locks.Hold{Name: "a", Session: [16]byte{1}, OwnersOnly: true})
+	lock := w.Ask(1, locks.Hold{Name: "a", Session: [16]byte{1}, OwnersOnly: true, Process: &wire.LockClient{Command: "backup", Pid: 7}})
 	pass(t, w, 5*time.Second)
 	w.leave(lock)
 	wantReadable(t, w, release.Commit)

@@ -35,6 +35,7 @@ func (s *Socket) identify(conn net.Conn) control.Caller {
 	})
 	return control.Caller{
 		Right: rights.of(peer), Who: fmt.Sprintf("user %d", peer.UID), OwnersOnly: rights.ownersOnly,
+		PID:          peer.PID,
 		AsSubmitters: rights.asSubmitters,
 		Name:         sync.OnceValue(func() string { return linux.UserName(peer.UID) }),
 		Output:       rights.outputForAll || slices.ContainsFunc(rights.output, func(g grant) bool { return g.matches(peer) }),

@@ -95,6 +95,9 @@ type (
 		Service *wire.LockService
 		Prefer  string // see Machine.Preferred
 
+		// Process describes the client for the list of locks. It may be nil.
+		Process *wire.LockClient
+
 		// OwnersOnly is as in wire.LockSession.
 		OwnersOnly bool
 	}

@@ -37,6 +37,9 @@ func (t *Table) Acquire(x subject.Context, c *wire.AcquireLock) (Changes, *wire.
 	if x.Features >= core.FeaturesUsersApart {
 		s.OwnersOnly = x.OwnersOnly
 	}
+	if x.Features >= core.FeaturesLockClients {
+		s.Client = boundedClient(c.Client)
+	}
 	// A succession would shut out the holder's standbys, so a stranger starts none while it waits.
 	if s.Service.GetNeedsReady() && l.Succession == nil && !IsStranger(s, Holder(l)) {
 		l.Succession = &wire.Succession{Last: Holder(l).GetNode()}
@@ -56,6 +59,15 @@ func (t *Table) Acquire(x subject.Context, c *wire.AcquireLock) (Changes, *wire.
 	u.Sessions = append(u.Sessions, id)
 	t.store(&u, l)
 	return u.Changes, nil
+}
+
+// boundedClient returns what a session keeps of its client, which may be nil. The node that proposes
+// has shortened the command already. A longer one is left out, because it is no reason to refuse a lock.
+func boundedClient(c *wire.LockClient) *wire.LockClient {
+	if len(c.GetCommand()) > MaxCommand {
+		return &wire.LockClient{Pid: c.Pid}
+	}
+	return c
 }
 
 func validName(name string) bool { return name != "" && len(name) <= MaxName }

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"google.golang.org/protobuf/proto"
+
 	"hb/core"
 	"hb/core/wire"
 )
@@ -113,4 +115,27 @@ func TestASharedLockIsSharedOnlyBehindOneMember(t *testing.T) {
 	b.wantHolders("lead", "3:+ 4:- 5:-")
 	b.yes(release(4))
 	b.wantHolders("lead", "3:+ 5:+")
+}
+
+func TestASessionKeepsItsClientOnceAllMembersKnowThat(t *testing.T) {
+	short := &wire.LockClient{Command: "backup", Pid: 7}
+	long := &wire.LockClient{Command: strings.Repeat("x", MaxCommand+1), Pid: 7}
+	for _, c := range []struct {
+		level       core.Features
+		given, want *wire.LockClient
+	}{
+		{core.FeaturesLockClients - 1, short, nil},
+		{core.FeaturesLockClients, nil, nil},
+		{core.FeaturesLockClients, short, short},
+		{core.FeaturesLockClients, long, &wire.LockClient{Pid: 7}},
+	} {
+		b := newBook(t)
+		b.features = c.level
+		request := acquire("db", 1, 1, true)
+		request.Client = c.given
+		b.yes(request)
+		if got := b.HolderOf("db").Client; !proto.Equal(got, c.want) {
+			t.Errorf("level %d: the session keeps %v of %v, want %v", c.level, got, c.given, c.want)
+		}
+	}
 }

@@ -14,6 +14,7 @@ const (
 	MaxSessions  = 10_000 // of all locks together
 	MaxAddresses = 64     // of one service
 	MaxReason    = 512    // bytes of the reason for which a service does not run
+	MaxCommand   = 256    // bytes of the command line that a session shows
 
 	maxAddressBytes = 80
 )
