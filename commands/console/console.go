@@ -89,9 +89,15 @@ func (c *Console) Notef(format string, args ...any) {
 // line there is a mail. It is for advice and confirmations that change nothing about the result.
 // What hb skips, loses or ignores is never a tip.
 func (c *Console) Tipf(format string, args ...any) {
-	if f, ok := c.Stderr.(*os.File); ok && term.IsTerminal(int(f.Fd())) {
+	if c.ShowsTips() {
 		c.Notef(format, args...)
 	}
+}
+
+// ShowsTips reports whether Tipf prints anything.
+func (c *Console) ShowsTips() bool {
+	f, ok := c.Stderr.(*os.File)
+	return ok && !c.Quiet && term.IsTerminal(int(f.Fd()))
 }
 
 // Print prints doc as JSON, its records as lines of JSON, or its table.

@@ -17,9 +17,11 @@ may read the list sees CMD with its arguments, so put no password there.
 
 WAITING
 
-With -n or -w, hb gives up if the lock is not free in time. It then prints
-nothing and exits 1. -E sets another exit code for this case. Even a very short
--w time is enough to get a lock that is free.
+With -n or -w, hb gives up if the lock is not free in time. It then exits 1.
+-E sets another exit code for this case. If stderr is a terminal, hb says there
+who holds the lock, unless you give --quiet. Otherwise it prints nothing, so
+cron sends no mail. Even a very short -w time is enough to get a lock that is
+free.
 
 If hb itself fails, it exits 125. It also exits 125 if the node or the cluster
 does not answer. With -n or -w 0, hb still waits up to 35 seconds for an answer.

@@ -171,6 +171,7 @@ func holdLock(c *call.Call, cfg holdd.Config, conflict call.Exit) (err error) {
 	}
 	switch {
 	case r.Cause == hold.Conflict:
+		explainConflict(c, cfg.Client, cfg.Request.Name)
 		return conflict
 	case r.Cause == hold.Failed:
 		return r.Fault
