@@ -50,6 +50,7 @@ var commandHints = map[string]string{
 	"monitor": "hb events --follow and hb top show what happens",
 	"backup":  "hb snapshot save writes a backup",
 	"restore": "hb snapshot restore reads a backup",
+	"deploy":  `hb exec deploys to one machine after another; hb help jobs deploy prints the recipe "A deploy with a rollback" of hb-jobs(7)`,
 
 	"node status": "hb status describes this node; hb members lists all",
 	"node drain":  "hb drain NODE gives a member no new tasks",
@@ -73,10 +74,24 @@ var sameHint = map[string]string{
 	"node rm": "remove", "node remove": "remove", "node leave": "remove", "schedule log": "schedule logs", "node add": "node join",
 	"schedule stop": "schedule disable", "schedule suspend": "schedule disable", "schedule start": "schedule enable",
 	"schedule unpause": "schedule enable", "schedule cancel": "schedule kill", "labels": "label",
+	"rollout": "deploy", "rollback": "deploy",
 }
 
 // commandHint returns the hint for a command that hb does not have, or "".
 func commandHint(command string) string { return commandHints[cmp.Or(sameHint[command], command)] }
+
+// restartHint returns the hint for words that begin with "restart" and the name of a service other than
+// hb's own. For other words it returns "".
+func restartHint(words []string) string {
+	if len(words) < 2 || words[0] != "restart" {
+		return ""
+	}
+	service := words[1]
+	if strings.HasPrefix(service, "-") || slices.Contains([]string{"", "hb", "hb.service", "node"}, service) {
+		return ""
+	}
+	return "to restart a service on one machine after another: hb exec --parallel 1 -- systemctl restart " + shellwords.Quote(service)
+}
 
 // taskCommands maps commands that users try with a task's ID to those that take one.
 var taskCommands = map[string]string{"log": "logs", "wait": "task wait", "status": "task show"}
@@ -121,6 +136,9 @@ func (a *arranger) unknownCommand(word string, known []*cli.Command) error {
 	}
 	full := strings.TrimSpace(a.name() + " " + word)
 	fault := core.Faultf(core.CodeUsage, "unknown command %q", full)
+	if hint := restartHint(a.left); a.name() == "" && hint != "" {
+		return fault.WithHint("%s", hint)
+	}
 	if hint := commandHint(full); hint != "" {
 		return fault.WithHint("%s", hint)
 	}

@@ -27,6 +27,7 @@ func TestHintsCanBePasted(t *testing.T) {
 		{"run --script NAME other", 0, "after --: ", "", "--script NAME -- other"},
 		{"run --array 1-5%NAME -- true", 0, "hint: ", " runs so many", "--parallel NAME"},
 		{"lock NAME", 0, "hint: ", " CMD...", "hb lock NAME --"},
+		{"restart x.NAME", 0, "after another: ", "", "hb exec --parallel 1 -- systemctl restart x.NAME"},
 		{"set NAME EMPTY", 0, "standard input: ", " </dev/null", "hb set NAME -"},
 		{"set NAME -x", 0, "after --: ", " VALUE", "hb set NAME --"},
 		{"set key @NAME", 0, "standard input: ", " | hb set KEY", "printf %s @NAME"},
