@@ -14,6 +14,7 @@ import (
 	"hb/core"
 	"hb/core/files/replace"
 	"hb/core/linux"
+	"hb/core/text/shellwords"
 )
 
 // placing is where files belong, and as what.
@@ -40,18 +41,22 @@ func place(args []string, out io.Writer) error {
 		return core.Faultf(core.CodeUsage, "the mode %q is not an octal number", args[3])
 	}
 	p.mode = fs.FileMode(mode)
-	to, err := p.open(args[0], args[1])
-	if err != nil {
-		return err
-	}
-	defer p.below.Close()
 	files, err := os.ReadDir(".")
 	if err != nil {
 		return err
 	}
+	needsDir := len(files) > 1 || strings.HasSuffix(args[1], "/")
+	to, err := p.open(args[0], args[1], needsDir)
+	if err != nil {
+		return err
+	}
+	defer p.below.Close()
 	info, err := p.below.Stat(to)
 	into := err == nil && info.IsDir()
-	if !into && (len(files) > 1 || strings.HasSuffix(args[1], "/")) {
+	if needsDir && !into {
+		if _, err := p.below.Lstat(to); errors.Is(err, fs.ErrNotExist) {
+			return missingDir(args[1])
+		}
 		return core.Faultf(core.CodeIO, "%s is not a directory", args[1])
 	}
 	for _, file := range files {
@@ -78,8 +83,9 @@ func place(args []string, out io.Writer) error {
 }
 
 // open opens the directory that the files go into, which must be below another, and returns
-// the name of the file in it: "." if the path is itself a directory, or a link to one.
-func (p *placing) open(below, to string) (name string, err error) {
+// the name of the file in it: "." if the path is itself a directory, or a link to one. needsDir
+// says that the whole path must be a directory.
+func (p *placing) open(below, to string, needsDir bool) (name string, err error) {
 	top, err := filepath.EvalSymlinks(below)
 	if err != nil {
 		return "", err
@@ -90,7 +96,11 @@ func (p *placing) open(below, to string) (name string, err error) {
 	}
 	p.dir, err = resolve("/", dir, maxLinks)
 	switch {
-	case errors.Is(err, fs.ErrNotExist), errors.Is(err, syscall.ENOTDIR):
+	case errors.Is(err, fs.ErrNotExist) && needsDir:
+		return "", missingDir(to)
+	case errors.Is(err, fs.ErrNotExist):
+		return "", missingDir(dir)
+	case errors.Is(err, syscall.ENOTDIR):
 		return "", core.Faultf(core.CodeIO, "there is no directory %s", dir)
 	case err != nil:
 		return "", err
@@ -100,6 +110,13 @@ func (p *placing) open(below, to string) (name string, err error) {
 	}
 	p.below, err = openResolved(p.dir)
 	return name, err
+}
+
+// missingDir returns the error for a destination whose directory does not exist.
+func missingDir(dir string) error {
+	dir = filepath.Clean(dir)
+	return core.Faultf(core.CodeIO, "the directory %s does not exist", dir).
+		WithHint("create it first, for example with hb exec -- mkdir -p %s", shellwords.Quote(dir))
 }
 
 // shown is the whole path of a file.

@@ -79,19 +79,25 @@ func TestNoFileGoesWhereItMustNot(t *testing.T) {
 	if err := os.Mkdir(dir+"/sub", 0o755); err != nil {
 		t.Fatal(err)
 	}
+	if err := os.WriteFile(dir+"/file", nil, 0o644); err != nil {
+		t.Fatal(err)
+	}
 	one, two := map[string]string{"a": "a"}, map[string]string{"a": "a", "b": "b"}
 	for name, c := range map[string]struct {
 		files map[string]string
 		to    string
 		says  string
 	}{
-		"a link":                    {one, dir + "/link", "is a link to"},
-		"a directory behind a link": {one, dir + "/out/x", "is not below"},
-		"a link to a directory":     {one, dir + "/out/", "is not below"},
-		"another directory":         {one, outside + "/x", "is not below"},
-		"no directory":              {one, dir + "/none/x", "there is no directory"},
-		"two files as one":          {two, dir + "/x", "is not a directory"},
-		"dots":                      {one, dir + "/sub/../../x", "is not below"},
+		"a link":                      {one, dir + "/link", "is a link to"},
+		"a directory behind a link":   {one, dir + "/out/x", "is not below"},
+		"a link to a directory":       {one, dir + "/out/", "is not below"},
+		"another directory":           {one, outside + "/x", "is not below"},
+		"no directory":                {one, dir + "/none/x", "/none does not exist"},
+		"no directory to go into":     {one, dir + "/none/", "/none does not exist"},
+		"no directory nor its parent": {one, dir + "/none/x/", "/none/x does not exist"},
+		"a file as a directory":       {one, dir + "/file/", "is not a directory"},
+		"two files as one":            {two, dir + "/x", "/x does not exist"},
+		"dots":                        {one, dir + "/sub/../../x", "is not below"},
 	} {
 		if said, err := placed(t, c.files, dir, &wire.Place{To: c.to}); err == nil || !strings.Contains(err.Error(), c.says) {
 			t.Errorf("%s: %q, %v", name, said, err)
