@@ -35,6 +35,8 @@ type setup struct {
 	// path is the location of hb.toml, and there reports whether the file exists.
 	path  string
 	there bool
+	// newDir reports whether the directory of hb.toml was missing when the command began.
+	newDir bool
 	// name and data are the node's, with their defaults.
 	name, data string
 	local      *localNode
@@ -82,6 +84,9 @@ hb writes the values of the flags to hb.toml. If that file already exists, the
 flags must match its settings; otherwise hb exits 65. The credentials go into
 the data directory, and only the directory's owner can read them.
 
+Beside hb.toml, hb creates the directory hb.d for further settings, unless
+--config names a file in another directory that exists already.
+
 If systemd has the unit hb.service, hb enables and starts it. If there is no
 such unit, or if you give --no-start, hb tells you on stderr how to start the
 node.
@@ -102,6 +107,9 @@ func newSetup(c *call.Call) (*setup, error) {
 	}
 	if path, err := filepath.Abs(s.path); err == nil {
 		s.path = path
+	}
+	if _, err := os.Stat(filepath.Dir(s.path)); errors.Is(err, fs.ErrNotExist) {
+		s.newDir = true
 	}
 	var before *config.Config
 	switch _, err := os.Stat(s.path); {
@@ -203,8 +211,34 @@ func (s *setup) configText() string {
 	return own.Commented()
 }
 
-// writeConfig writes hb.toml, unless there is one.
+// writeConfig writes hb.toml, unless there is one. It also creates hb.d, but not in a directory
+// that the user has chosen and that may have other uses.
 func (s *setup) writeConfig() error {
+	if err := s.writeConfigFile(); err != nil {
+		return err
+	}
+	if s.newDir || s.path == config.DefaultPath(os.Getuid(), os.Getenv) {
+		createDropInDir(s.path)
+	}
+	return nil
+}
+
+// createDropInDir creates hb.d beside the configuration at path, so that hb copy can put files there.
+// It ignores errors, because the node works without hb.d, and the configuration may be read-only.
+func createDropInDir(path string) {
+	parent, err := os.Stat(filepath.Dir(path))
+	if err != nil {
+		return
+	}
+	dir := config.DropInDir(path)
+	mode := parent.Mode().Perm() & 0o755
+	if os.Mkdir(dir, mode) == nil {
+		_ = os.Chmod(dir, mode) // despite the umask, every reader of hb.toml must be able to list hb.d
+	}
+}
+
+// writeConfigFile writes hb.toml, unless there is one.
+func (s *setup) writeConfigFile() error {
 	if s.there {
 		return nil
 	}
