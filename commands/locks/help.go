@@ -11,9 +11,9 @@ need not create a lock before you use it.
 A lock only keeps runs from overlapping. If each machine's cron starts a short
 job under it, each may run the job in turn. To run it once, use hb schedule.
 
-hb lock --list shows the member, the user and the CMD of each holder. The PID is
-that of hb lock on that member; a holder that uses --via has none. Every user who
-may read the list sees CMD with its arguments, so put no password there.
+hb lock --list shows the member and the user of each holder, and the program of
+its CMD. It leaves out the arguments, because every user may read the list. The
+PID is that of hb lock on that member. A holder that uses --via has none.
 
 WAITING
 

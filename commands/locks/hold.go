@@ -44,7 +44,7 @@ func holdConfig(c *call.Call, want api.NewLock) (cfg holdd.Config, err error) {
 	}
 	if len(c.Rest) > 0 {
 		cfg.Options.Command = c.Rest[0]
-		cfg.Request.Command = shellwords.JoinLiteral(c.Rest...)
+		cfg.Request.Command = c.Rest[0] // every user sees it, and the arguments may hold a password
 	}
 	cfg.Programs[hold.Command], err = findProgram(c.Rest)
 	reportFailedStart(c, want.Name, err)
