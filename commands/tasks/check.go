@@ -62,7 +62,7 @@ func addTurns(c *call.Call, cl *client.Client, job *client.Job, o *taskopt.Optio
 	case check != nil && o.Drain:
 		o.Follow.Turns.Check, o.Follow.Turns.Named = check.Argv, check.Named
 	case check != nil:
-		return call.Usagef("--check works without --drain only once all members run hb 0.13")
+		return follow.OwnFailure(ledger.NotYetForRollouts("--check without --drain"))
 	}
 	if o.Drain {
 		o.Follow.Turns.Spec = job.Spec

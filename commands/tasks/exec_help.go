@@ -10,12 +10,56 @@ members. To check a selection first, add --dry-run. It lists the machines in
 their order, each with the reason if hb would leave it out. It does not look for
 the program, the user or the directory on those machines.
 
-Each line of output begins with the name of its machine, also with --on. Output,
-JSON, exit codes and ^C are those of hb run --all. So hb exits with the highest
-exit code of all machines, and with at least 1 if it did not reach one.
+Each line of output begins with the name of its machine, also with --on. -N
+leaves the names out, so this line makes a whole archive:
+
+    hb exec -N --on web2 -- tar czf - /etc >web2.tgz
+
+Output, JSON, exit codes and ^C are those of hb run --all. So hb exits with the
+highest exit code of all machines, and with at least 1 if it did not reach one.
 
 The run is a task like any other: hb tasks lists it, and hb events records who
 started it. Only administrators can read its output, cancel it or repeat it.
+
+ROLLOUTS
+
+This line installs a folder on one machine after another, and checks each. The
+same line with the old files is its rollback:
+
+    hb exec --parallel 1 --exclusive deploy --name deploy \
+        --send app --check ./app/healthy -- ./app/install
+
+With --send or --fetch, CMD runs in a new directory that has the files. hb help
+run describes both flags. hb deletes that directory later, so CMD must copy
+what is to stay. hb-jobs(7) has a whole script with a rollback.
+
+--check runs on each machine on which CMD has succeeded. It is a command line,
+or a task that hb.toml defines. A command line runs as the same user as CMD, in
+the same directory, and with the same --env. hb repeats a check that fails for
+up to a minute, and ends a try that takes longer than that. --time-limit applies
+to each try instead, and a shorter one also shortens the minute. If the check
+does not succeed, its machine has failed: hb prints the check's command line and
+its last output, and --parallel starts no further machine. Nothing is drained.
+If the machine goes down before its check, hb waits 30 seconds for it.
+
+With --exclusive, a run waits until no other task has the same KEY. It then
+keeps the key until its commands and checks have ended on all machines. So the
+turns of two rollouts never alternate. hb says for which task the run waits.
+SIGTERM and the end of --timeout cancel a run that still waits for its key.
+
+If a machine is silent while it may still run a command of the first run, the
+second waits for up to an hour. To go on without that machine, cancel the first
+run with hb task cancel. hb then says where its command may still run.
+
+If a run with --parallel, --check or --exclusive does not succeed, hb lists its
+machines on stderr. Each list has the form that --on takes:
+
+    done: web[1-2]        CMD and the check have succeeded.
+    failed: web3          CMD or the check has failed, or was ended.
+    untouched: web[4-8]   CMD has not started, and never will.
+    unknown: web9         CMD or the check may still run, or still start.
+
+"hb task wait ID" prints these lists again.
 
 HOW THE COMMAND RUNS
 
@@ -43,6 +87,9 @@ If a machine cannot start CMD within about ten seconds of its turn, hb names the
 machine and the reason, and CMD never starts there. Without --parallel, it is
 every machine's turn at once. "hb task retry --failed ID" runs CMD on the
 machines where it has failed or not started.
+
+The time in which a machine downloads the task's files does not count. hb gives
+a download up if it takes longer than 30 seconds and another 100 for each MB.
 
 With --parallel, machines take their turns in the order of --on, or by name.
 A machine that --on names singly, and that is down or does not start CMD, counts
@@ -84,8 +131,7 @@ CMD, but not a script or the values of --env.
 There is no terminal, so nothing can ask for a password. At a terminal, hb
 refuses a CMD that only opens a prompt, like bash. No ports or agents are
 forwarded. hb reads all of --stdin before CMD starts. A script and input of more
-than 12 KiB together may travel as files. These need room on the machine's disk,
-and must arrive within the ten seconds. For large files, use hb copy.
+than 12 KiB together may travel as files, which need room on the machine's disk.
 
 There is no PAM session. hb does not check whether the account may log in, and
 creates no home directory. XDG_RUNTIME_DIR is set, and systemctl --user works,

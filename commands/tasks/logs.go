@@ -39,9 +39,10 @@ name of your own tasks, for the output of the last of them. hb help task show
 says which job counts if several have the name.
 
 If the task has --all or --array, hb prints the output of all elements, and
-labels each line with its element. For a list (--each), hb prints only the last
-attempt of each element that has ended, in the list's order. To see all attempts
-of element N, give ID.N and --all-attempts.
+labels each line with its element. -N leaves the labels out, which binary output
+needs. For a list (--each), hb prints only the last attempt of each element that
+has ended, in the list's order. To see all attempts of element N, give ID.N and
+--all-attempts.
 
 The member that ran the task keeps the output for two weeks after the task has
 ended. To change that time, submit the task with --keep, or set "keep" under

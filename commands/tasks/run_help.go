@@ -120,6 +120,13 @@ With --all, one machine holds up no other, unless you ask for an order with
 schedule skips only the machines on which it still runs. A machine that has
 taken no tasks for ten seconds, as with a full disk, counts as down.
 
+With --all, --check runs a second command on each machine on which CMD has
+succeeded. ROLLOUTS in hb help exec has its rules, and describes the lists of
+machines that hb prints after a failure. Under hb run, the check waits for a
+slot, and --exclusive covers only one machine's command or check at a time.
+With --drain, the check does not get --cwd and --env, and only --time-limit ends
+one that hangs.
+
 MEMORY, PROCESSORS AND GPUS
 
 --need reserves memory, processors or other resources for a task. A member
@@ -346,6 +353,12 @@ and so does the journal. A file or a pipe gets the stdout of one attempt:
 stdout of every attempt as it comes. Give it to a job that never ends, or that
 resumes from checkpoints. With --each, hb always prints only the last attempt of
 each command.
+
+With --all or --array, each line begins with its machine or number. That damages
+binary output. So if stdout has a NUL byte and goes into a file or a pipe, hb
+exits 125 although the task has succeeded. -N leaves the names out. It copies the
+output of one machine as it is. Of several machines, it prints whole lines, or
+each machine's output in one piece from its first NUL byte on.
 
 With --json, hb waits for the task to end, and then prints only its record. The
 record has the last 4 KiB of stdout and of stderr. The key "tail_truncated" is

@@ -132,6 +132,7 @@ func (p trap) hostileValues(c *rawCaller) (*api.Blob, []any) {
 		p.program, p.dir, p.allowed + "/../forbidden/", []string{p.program}, []string{"PATH=" + p.dir}, []byte(p.script()),
 		files, c.upload([]byte("PATH=" + p.dir + "\x00")), c.upload(lines.Bytes()),
 		&api.Target{To: p.forbidden + "/"}, &api.FetchPlan{Paths: []string{"getent:" + p.forbidden + "/"}},
+		&api.Check{Argv: []string{p.program}}, &api.Check{Argv: []string{"job", p.program}, Named: true},
 	}
 }
 
@@ -175,6 +176,10 @@ func TestNoFieldOfARequestGivesASubmitterARight(t *testing.T) {
 		}
 		try := func() {
 			submit("tasks", spec)
+			if everywhere := spec; spec.Check != nil { // no other task takes a check
+				everywhere.All, everywhere.Array = true, 0
+				submit("tasks", everywhere)
+			}
 			if c.post("turns", api.Turns{Spec: spec, Reboot: true, Check: []string{p.program}}, nil) {
 				t.Errorf("a submitter has started a rolling run of %+v", spec)
 			}

@@ -22,6 +22,7 @@ type child struct {
 	Attempt uint32
 	Spec    *wire.Spec
 	has     []*wire.Share // of its host
+	dirOf   uint64        // see wire.Grant.DirectoryOf
 	program
 	host       int
 	runner     *runner // that started it
@@ -67,7 +68,7 @@ func (c *children) boot() string { return fmt.Sprintf("boot-%s-%d", c.h.name, c.
 // fork makes a process, or says why there can be none.
 func (c *children) fork(r *runner, g *wire.Grant) {
 	h := c.h
-	k := &child{Fence: core.Fence(g.Fence), Task: core.TaskID(g.Task), Attempt: g.Attempt, Spec: g.Spec, has: g.Has, host: h.i, runner: r, end: never}
+	k := &child{Fence: core.Fence(g.Fence), Task: core.TaskID(g.Task), Attempt: g.Attempt, Spec: g.Spec, has: g.Has, dirOf: g.DirectoryOf, host: h.i, runner: r, end: never}
 	if brings(g.Spec) && !c.files[k.Fence] {
 		h.w.fail("no task runs without its files", "%s runs attempt %d of %s", h.name, g.Attempt, k.Task)
 	}

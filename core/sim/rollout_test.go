@@ -144,7 +144,7 @@ func (r *rolloutWorld) judgeTurns(of *rollout) error {
 		switch {
 		case isCheckProcess(k) && (command == nil || !hasSucceeded(command) || k.begin < command.end):
 			return fmt.Errorf("n%d is checked, although its command has not succeeded", k.host+1)
-		case isCheckProcess(k) && of.spec.Files != nil && k.Spec.DirectoryOf != uint64(command.Fence):
+		case isCheckProcess(k) && of.spec.Files != nil && k.dirOf != uint64(command.Fence):
 			return fmt.Errorf("the check of n%d does not run in the directory of its command", k.host+1)
 		case isCheckProcess(k):
 			continue

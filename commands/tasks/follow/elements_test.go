@@ -13,7 +13,7 @@ import (
 func TestALongLineIsNotCopiedWithEachPiece(t *testing.T) {
 	var out bytes.Buffer
 	e := &element{label: "1"}
-	o := &elementPrinter{c: &console.Console{Stdout: &out}, all: map[uint32]*element{1: e}}
+	o := &elementPrinter{c: &console.Console{Stdout: &out}, run: &run{}, all: map[uint32]*element{1: e}}
 	piece := bytes.Repeat([]byte("x"), 32<<10)
 	const pieces = 1000
 	var before, after runtime.MemStats
@@ -38,7 +38,7 @@ func TestALongLineIsNotCopiedWithEachPiece(t *testing.T) {
 func TestASkippedElementIsNoFailure(t *testing.T) {
 	for cause, want := range map[core.Cause]string{core.CauseSkipped: "", core.CauseCancelled: "cancelled, exit 143"} {
 		task := &api.Task{Status: api.Cancelled, Exit: new(143), ReasonCause: cause}
-		if got := new(elementPrinter).failure(task); got != want {
+		if got := (&elementPrinter{run: &run{record: &api.Task{}}}).failure(task); got != want {
 			t.Errorf("%s: got %q, want %q", cause, got, want)
 		}
 	}

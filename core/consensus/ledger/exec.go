@@ -41,17 +41,22 @@ func CheckRolloutLevel(spec *wire.Spec, level core.Features) *core.Fault {
 	case level >= core.FeaturesRollouts:
 		return nil
 	case takesKey(spec):
-		what = "hb exec takes --exclusive"
+		what = "--exclusive for hb exec"
 	case spec.Exec && spec.Place != nil:
-		what = "a copy starts without a slot"
+		what = "a copy without a slot"
 	case spec.GetTurns().GetUndrained():
-		what = "--check works without --drain"
+		what = "--check without --drain"
 	case spec.GetTurns().GetCheckDir() != "":
-		what = "a check has a directory"
+		what = "a directory for a check"
 	default:
 		return nil
 	}
-	return core.Faultf(core.CodeUsage, "%s only once all members run hb 0.13", what)
+	return NotYetForRollouts(what)
+}
+
+// NotYetForRollouts returns the refusal of something that needs core.FeaturesRollouts.
+func NotYetForRollouts(what string) *core.Fault {
+	return core.Faultf(core.CodeBusy, "not all members support %s yet", what).WithHint("hb status names those that run an older hb")
 }
 
 // judgeExec is the part of judgeSpec about hb exec.

@@ -22,7 +22,8 @@ func TestTheLogTakesExecOnlyFromAdministratorsAndWithoutLeases(t *testing.T) {
 	b := chained(t)
 	b.no(core.CodeDenied, submitExec(func(_ *wire.Command, s *wire.Spec) { s.Admin = false }))
 	b.no(core.CodeDenied, submitExec(func(c *wire.Command, _ *wire.Spec) { c.Admin = false })) // a retry
-	b.no(core.CodeUsage, submitExec(func(_ *wire.Command, s *wire.Spec) { s.Exclusive = "k" }))
+	b.no(core.CodeUsage, submitExec(func(_ *wire.Command, s *wire.Spec) { s.AtMost = []*wire.Amount{{Name: "k", Amount: 1}} }))
+	bookAt(t, 15).no(core.CodeBusy, submitExec(func(_ *wire.Command, s *wire.Spec) { s.Exclusive = "k" }))
 	b.no(core.CodeUsage, submitExec(func(_ *wire.Command, s *wire.Spec) { s.Once = false }))
 	b.no(core.CodeUsage, submitExec(func(_ *wire.Command, s *wire.Spec) { s.AtNanos = 1 }))
 	b.no(core.CodeUsage, submitExec(func(_ *wire.Command, s *wire.Spec) { s.Argv = nil }))

@@ -320,8 +320,7 @@ func completesTurn(t *wire.Task) bool {
 // IsUnstarted reports whether a task has ended without any attempt that may have started.
 func IsUnstarted(t *wire.Task) bool {
 	mayHaveStarted := func(a *wire.Attempt) bool {
-		wasStopped := a.Result.GetCancelled() && (a.Result.Unstarted || a.Result.StartedNanos == 0)
-		return a.GivenBack == "" && !wasStopped
+		return a.GivenBack == "" && !(a.Result.GetCancelled() && a.Result.Unstarted)
 	}
 	return IsFinal(t.Status) && t.Status != Unknown && !slices.ContainsFunc(t.Attempts, mayHaveStarted)
 }

@@ -59,11 +59,12 @@ func (e *Executor) buildExec(start node.StartAttempt) *wire.RunnerExec {
 		return nil
 	}
 	exec := &wire.RunnerExec{
-		Fence:      fence,
-		Until:      int64(start.Until),
-		StartBy:    int64(start.StartBy),
-		Abreast:    start.Abreast,
-		LimitNanos: spec.GetTimeLimitNanos(),
+		Fence:       fence,
+		Until:       int64(start.Until),
+		StartBy:     int64(start.StartBy),
+		Abreast:     start.Abreast,
+		LimitNanos:  spec.GetTimeLimitNanos(),
+		DirectoryOf: grant.DirectoryOf,
 	}
 	setReaders(exec, spec)
 	as, err := e.policy.Apply(core.TaskID(grant.Task), exec, spec) // chooses the command and the user

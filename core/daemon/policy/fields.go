@@ -69,8 +69,6 @@ func ruleFor(field protoreflect.Name) fieldRule {
 		return fieldRule{accept: commandKind | checkKind}
 	case "exec": // a named task has it only as a check
 		return fieldRule{accept: submittedKinds | checkKind}
-	case "directory_of":
-		return fieldRule{accept: commandKind | checkKind}
 	case "by", "admin", "groups", "owners_only":
 		return fieldRule{accept: allKinds}
 	case "closed":

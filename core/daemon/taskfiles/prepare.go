@@ -208,7 +208,7 @@ func (m *Manager) SetPaths(e *wire.RunnerExec, spec *wire.Spec) {
 	if spec.GetFiles() != nil && e.Cwd == "" {
 		e.Cwd = workdir.Path(m.o.DataDir, core.Fence(e.Fence))
 	}
-	if e.DirectoryOf = spec.GetDirectoryOf(); e.DirectoryOf != 0 {
+	if e.DirectoryOf != 0 {
 		e.Cwd = workdir.Path(m.o.DataDir, core.Fence(e.DirectoryOf))
 	}
 	if id := spec.GetInput().GetId(); len(id) > 0 {

@@ -146,6 +146,16 @@ func checkIDs(s *ledger.State, outcomes []ledger.Outcome) {
 	}
 }
 
+// mayShareKey reports whether two open grants may have one exclusive key. They may if they belong to the same run
+// of hb exec, or if one is left of a run that a user has cancelled.
+func mayShareKey(s *ledger.State, a, b *wire.Task) bool {
+	isLeft := func(t *wire.Task) bool {
+		parent, _ := s.Task(ledger.WholeID(t))
+		return t.Spec.Exec && parent.GetKeyReleased() && parent.GetStatus() == ledger.Cancelling
+	}
+	return a.Spec.Exec && parentPosition(a) == parentPosition(b) || isLeft(a) || isLeft(b)
+}
+
 // checkGrants checks the limits on what runs at once, and that a --once task starts once.
 func checkGrants(s *ledger.State) {
 	grants := s.OpenGrants()
@@ -156,7 +166,7 @@ func checkGrants(s *ledger.State) {
 			if same {
 				siblings++
 			}
-			if other != t && t.Spec.Exclusive != "" && other.Spec.Exclusive == t.Spec.Exclusive {
+			if other != t && t.Spec.Exclusive != "" && other.Spec.Exclusive == t.Spec.Exclusive && !mayShareKey(s, t, other) {
 				failf("tasks %s and %s both hold %q", ledger.Name(t), ledger.Name(other), t.Spec.Exclusive)
 			}
 			// If a name has passed to another user, the old runs are those of another schedule.

@@ -64,9 +64,12 @@ func (g *Generator) Spec() *wire.Spec {
 // makeExec turns a command into one of hb exec, and removes the options that such a task cannot have.
 func makeExec(s *wire.Spec) {
 	s.Exec, s.All, s.Once = true, true, true
-	s.On, s.Array, s.Items, s.Turns = "", 0, nil, nil
+	s.On, s.Array, s.Items = "", 0, nil
+	if s.Drains() {
+		s.Turns = nil
+	}
 	s.Rerun, s.Retries, s.RetryDelayNanos = false, 0, 0
-	s.Exclusive, s.AtMost, s.Need = "", nil, nil
+	s.AtMost, s.Need = nil, nil
 	s.After, s.AfterEnded, s.AtNanos = nil, nil, 0
 }
 
@@ -155,6 +158,10 @@ func (g *Generator) addTurns(s *wire.Spec) {
 		s.Turns.Check = slices.Clone(OneOf(g, g.Commands...))
 	}
 	s.Turns.Bare = s.Turns.Reboot && g.Chance(30)
+	s.Turns.Undrained = len(s.Turns.Check) > 0 && !s.Turns.Reboot && g.Chance(50)
+	if len(s.Turns.Check) > 0 && s.Files != nil {
+		s.Turns.CheckDir = ledger.OwnDirectory
+	}
 	if g.Prompt { // this also bounds the wait for a member that is down, and the repeats of a check
 		s.TimeLimitNanos = int64(5 * time.Second)
 	}

@@ -91,6 +91,10 @@ func (w *world) drawTaskRequest() *wire.Command {
 	if w.state.Features() < core.FeaturesLineSizes { // as the node does
 		spec.LineSizes = nil
 	}
+	if ledger.CheckRolloutLevel(spec, w.state.Features()) != nil { // the node refuses it
+		spec.Turns = nil
+		spec.Exclusive = ""
+	}
 	if w.state.Features() < core.FeaturesRequired { // as the node does
 		spec.Required = nil
 	}

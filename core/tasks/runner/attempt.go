@@ -55,6 +55,7 @@ type attempt struct {
 	spec  *wire.Spec
 	has   []*wire.Share  // of what this node has
 	key   *wire.LocalKey // nil unless the attempt is a pinned run with --overlap queue
+	dirOf uint64         // see wire.Grant.DirectoryOf
 	phase phase
 	// reserve is set for an alarm that needs no slot.
 	reserve bool
@@ -133,6 +134,7 @@ func (m *Machine) granted(now core.Instant, g *wire.Grant, uptime time.Duration)
 	m.killOlder(now, task, g.Attempt)
 	a := &attempt{fence: f, task: task, n: g.Attempt, spec: g.Spec, has: g.Has, reserve: g.Reserve, phase: waiting, process: &wire.Started{Fence: g.Fence}}
 	a.key = g.LocalKey
+	a.dirOf = g.DirectoryOf
 	a.roomElsewhere = g.RoomElsewhere
 	a.crowded = g.Crowded
 	m.killRivals(now, a)
@@ -245,6 +247,7 @@ func (c census) occupied() int { return c[handed] + c[starting] + c[running] + c
 func (m *Machine) start(a *attempt, to phase) {
 	m.move(a, to)
 	s := Start{Grant: a.grant(a.spec), Until: a.lease, Env: m.hideGPUs(a)}
+	s.Grant.DirectoryOf = a.dirOf
 	if a.isExec() {
 		s.Until, s.StartBy = 0, a.startBy()
 	}

@@ -27,6 +27,26 @@ var execBugs = []bug{
 		"\tcase a.outlasts(why):\n",
 		"",
 	}}}, "TestExecOutlastsAnOutage"},
+	{mutant{"rollout: a second one does not wait", []change{{
+		"core/consensus/ledger/exec_key.go",
+		"len(s.silentMachines(e)) == e.out {",
+		"true {",
+	}}}, "TestRolloutsAmidFaults"},
+	{mutant{"rollout: a failing check frees its place", []change{{
+		"core/consensus/ledger/turns_undrained.go",
+		"\t\t\ttaken++\n",
+		"\t\t\tcontinue\n",
+	}}}, "TestRolloutsAmidFaults"},
+	{mutant{"rollout: a check does not wait for its command", []change{{
+		"core/consensus/ledger/turns_undrained.go",
+		"if s.stepBefore(t).status() != Succeeded {",
+		"if s.stepBefore(t).status() == Queued {",
+	}}}, "TestRolloutsAmidFaults"},
+	{mutant{"rollout: files excuse a start after an outage", []change{{
+		"core/tasks/runner/lease.go",
+		"\tm.giveBackLateExecs(now)\n",
+		"",
+	}}}, "TestExecWithFilesDoesNotStartAfterAnOutage"},
 	{mutant{"all: a busy machine holds up its schedule", []change{{
 		"core/consensus/ledger/busy.go",
 		"v.whole || refusesUser ||",
@@ -34,7 +54,7 @@ var execBugs = []bug{
 	}}}, "core/consensus/ledger.TestAScheduleSkipsOnlyTheBusyMachineAndStillBecomesOverdue"},
 	{mutant{"all: a full disk holds up the task", []change{{
 		"core/tasks/dispatch/machine.go",
-		"\tm.leaveOutUnfit(now)\n",
+		"\tm.leaveOutUnable(now)\n",
 		"",
 	}}}, "TestAllLeavesOutAMemberThatTakesNoTasks"},
 }

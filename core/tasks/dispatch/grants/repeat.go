@@ -60,7 +60,7 @@ func (tr *Tracker) sendGrant(now core.Instant, g *Grant) {
 		tr.takeBack(now, g, "its node restarted", true)
 		return
 	}
-	spec, key := ledger.WithoutLease(t, tr.specOf(t))
+	spec, key := ledger.WithoutLease(t, specOf(t))
 	tr.opt.Emit(Send{g.node, &wire.Grant{
 		Task:          g.Task[:],
 		Attempt:       open.N,
@@ -71,13 +71,14 @@ func (tr *Tracker) sendGrant(now core.Instant, g *Grant) {
 		AgeNanos:      int64(now.Sub(g.Granted)),
 		Reserve:       g.Extra,
 		LocalKey:      key,
+		DirectoryOf:   tr.opt.Ledger().DirectoryOf(t),
 		RoomElsewhere: tr.opt.RoomElsewhere(now, g.Run),
 		Crowded:       g.Payload.Total() > 0 && tr.opt.Crowded(g.Spec, core.NodeID(t.Target)),
 	}})
 }
 
 // specOf returns what the runner of an attempt is told to do. The process of an element learns its number.
-func (tr *Tracker) specOf(t *wire.Task) *wire.Spec {
+func specOf(t *wire.Task) *wire.Spec {
 	if t.N == 0 && len(t.Spec.Avoid) == 0 {
 		return t.Spec
 	}
@@ -89,7 +90,6 @@ func (tr *Tracker) specOf(t *wire.Task) *wire.Spec {
 		return spec
 	}
 	spec.Exclusive = spec.AttemptKey()
-	spec.DirectoryOf = tr.opt.Ledger().DirectoryOf(t)
 	spec.Env = append(spec.Env, fmt.Sprintf("%s=%d", ledger.EnvArrayIndex, t.N), ledger.EnvArrayID+"="+core.TaskID(t.Parent).String())
 	return spec
 }
