@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -31,7 +32,10 @@ type rolloutWorld struct {
 	hurt     map[int]bool // the hosts that have had a fault
 }
 
-const rolloutMembers = 5
+const (
+	rolloutMembers = 5
+	checkTime      = "50ms" // no command takes this long
+)
 
 func startRolloutWorld(t *testing.T, seed uint64) *rolloutWorld {
 	w := New(Options{Seed: seed, Nodes: rolloutMembers, Trace: simtest.Trace()})
@@ -44,10 +48,10 @@ func startRolloutWorld(t *testing.T, seed uint64) *rolloutWorld {
 
 // rolloutSpec returns the spec of the rollout in hb-exec(1), with the given words for its command and its check.
 func rolloutSpec(command, check string) *wire.Spec {
-	spec := execSpec(command)
+	spec := execSpec(strings.Fields(command)...)
 	spec.Parallel = 1
 	spec.Exclusive = "deploy"
-	spec.Turns = &wire.Turns{Undrained: true, Check: []string{Work, "50ms", check}}
+	spec.Turns = &wire.Turns{Undrained: true, Check: []string{Work, checkTime, check}}
 	return spec
 }
 
@@ -62,7 +66,7 @@ func withFiles(spec *wire.Spec) *wire.Spec {
 
 // draw returns the spec of a random rollout.
 func (r *rolloutWorld) draw() *wire.Spec {
-	spec := rolloutSpec(oneOf(r.luck, []string{"100ms", "2s", "8s", "exit=1"}), oneOf(r.luck, []string{"exit=0", "exit=0", "exit=1"}))
+	spec := rolloutSpec(oneOf(r.luck, []string{"100ms", "2s", "8s deaf", "exit=1"}), oneOf(r.luck, []string{"exit=0", "exit=0", "exit=1"}))
 	spec.Parallel = uint32(r.luck.IntN(3))
 	switch r.luck.IntN(5) {
 	case 0:
@@ -90,6 +94,9 @@ func (r *rolloutWorld) act(withFaults bool) {
 		r.Ask(host, tasks.Submit{Task: next.id, Spec: next.spec, Admin: true})
 	case n == 3 && len(r.rollouts) > 0:
 		victim := oneOf(r.luck, r.rollouts)
+		if i := slices.IndexFunc(r.rollouts, r.isRunning); i >= 0 && r.luck.IntN(4) > 0 {
+			victim = r.rollouts[i]
+		}
 		queuedOnly := r.luck.IntN(2) == 0
 		victim.cancelled = victim.cancelled || !queuedOnly
 		r.Ask(host, tasks.Cancel{Task: victim.id, Admin: true, QueuedOnly: queuedOnly})
@@ -98,6 +105,10 @@ func (r *rolloutWorld) act(withFaults bool) {
 	case withFaults:
 		r.injure(host)
 	}
+}
+
+func (r *rolloutWorld) isRunning(of *rollout) bool {
+	return r.Task(of.id).GetStatus() == ledger.Running
 }
 
 func (r *rolloutWorld) injure(host int) {
@@ -127,7 +138,7 @@ func (r *rolloutWorld) processes(of *rollout) (found []*child) {
 }
 
 // isCheckProcess reports whether a process is a check, and not a command.
-func isCheckProcess(k *child) bool { return len(k.Spec.Argv) == 3 }
+func isCheckProcess(k *child) bool { return slices.Contains(k.Spec.Argv, checkTime) }
 
 func hasSucceeded(k *child) bool { return !k.alive && k.code == 0 && k.signal == 0 }
 
@@ -310,6 +321,17 @@ func TestARolloutWaitsForASilentMachineUntilItsRunIsCancelled(t *testing.T) {
 	}
 	r.Heal()
 	r.judge()
+}
+
+func TestARolloutWaitsUntilTheCommandOfACancelledOneHasEnded(t *testing.T) {
+	r := startRolloutWorld(t, 1)
+	first := r.start(rolloutSpec("10s deaf", "exit=0"))
+	second := r.start(rolloutSpec("1s", "exit=0"))
+	r.turnOf(first)
+	r.rollouts[0].cancelled = true
+	r.Ask(r.Leader(), tasks.Cancel{Task: first, Admin: true})
+	r.judge()
+	r.wantStatus(second, ledger.Succeeded)
 }
 
 func TestARolloutAndATaskWithItsKeyExcludeEachOther(t *testing.T) {

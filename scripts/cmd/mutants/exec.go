@@ -31,7 +31,7 @@ var execBugs = []bug{
 		"core/consensus/ledger/exec_key.go",
 		"len(s.silentMachines(e)) == e.out {",
 		"true {",
-	}}}, "TestRolloutsAmidFaults"},
+	}}}, "TestARolloutWaitsUntilTheCommandOfACancelledOneHasEnded"},
 	{mutant{"rollout: a failing check frees its place", []change{{
 		"core/consensus/ledger/turns_undrained.go",
 		"\t\t\ttaken++\n",
