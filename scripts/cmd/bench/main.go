@@ -98,6 +98,7 @@ func figures() []figure {
 		{name: "batch", measure: (*bench).batch, long: true},
 		{name: "files", measure: (*bench).files},
 		{name: "exec", measure: (*bench).execOnBusy, long: true},
+		{name: "deploy", measure: (*bench).deploy, long: true},
 		{name: "transfer", measure: (*bench).transfer, long: true},
 		{name: "far", measure: (*bench).farLink, long: true},
 		{name: "thin", measure: (*bench).thinLink, long: true},
