@@ -176,7 +176,8 @@ func TestNoFieldOfARequestGivesASubmitterARight(t *testing.T) {
 		}
 		try := func() {
 			submit("tasks", spec)
-			if everywhere := spec; spec.Check != nil { // no other task takes a check
+			if spec.Check != nil { // no other task takes a check
+				everywhere := spec
 				everywhere.All, everywhere.Array = true, 0
 				submit("tasks", everywhere)
 			}
