@@ -40,8 +40,11 @@ func readCheck(c *call.Call, cl *client.Client, line string) (*api.Check, error)
 	return check, nil
 }
 
-// addTurns adds --drain and --check to a job.
+// addTurns adds --drain and --check to a job. It refuses the options of a rollout that the cluster lacks so far.
 func addTurns(c *call.Call, cl *client.Client, job *client.Job, o *taskopt.Options) error {
+	if o.Exec && o.Exclusive != "" && !hasRollouts(c, cl) {
+		return follow.OwnFailure(ledger.NotYetForRollouts("--exclusive for hb exec"))
+	}
 	check, err := readCheck(c, cl, o.CheckLine)
 	if err != nil {
 		return err

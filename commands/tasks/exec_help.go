@@ -31,7 +31,8 @@ same line with the old files is its rollback:
 
 With --send or --fetch, CMD runs in a new directory that has the files. hb help
 run describes both flags. hb deletes that directory later, so CMD must copy
-what is to stay. hb-jobs(7) has a whole script with a rollback.
+what is to stay. Before the first turn, hb stores the files on a second member,
+which takes a while on a slow link. hb-jobs(7) has a script with a rollback.
 
 --check runs on each machine on which CMD has succeeded. It is a command line,
 or a task that hb.toml defines. A command line runs as the same user as CMD, in
@@ -40,7 +41,8 @@ up to a minute, and ends a try that takes longer than that. --time-limit applies
 to each try instead, and a shorter one also shortens the minute. If the check
 does not succeed, its machine has failed: hb prints the check's command line and
 its last output, and --parallel starts no further machine. Nothing is drained.
-If the machine goes down before its check, hb waits 30 seconds for it.
+If the machine goes down before its check, hb waits 30 seconds for it. A machine
+that lacks a named check does not get CMD, and fails even with --skip-down.
 
 With --exclusive, a run waits until no other task has the same KEY. It then
 keeps the key until its commands and checks have ended on all machines. So the

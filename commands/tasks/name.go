@@ -79,6 +79,9 @@ func resolveOpenName(c *call.Call, word string) (string, error) {
 		return "", core.Faultf(core.CodeUnheard, "your task %.80q has ended, and the schedule with that name is another user's", word).
 			WithHint("to cancel a run of the schedule, give its ID: %s lists them", shellwords.Join("hb", "schedule", "show", word))
 	}
+	if len(ids) == 0 && m.own != nil {
+		return "", core.Faultf(core.CodeUnheard, "your task %.80q has ended, or is being cancelled already", word)
+	}
 	switch len(ids) {
 	case 0:
 		return "", core.Faultf(core.CodeUnheard, "%.80q is no task ID, no open task of yours, and no schedule with an open run", word).

@@ -125,7 +125,7 @@ succeeded. ROLLOUTS in hb help exec has its rules, and describes the lists of
 machines that hb prints after a failure. Under hb run, the check waits for a
 slot, and --exclusive covers only one machine's command or check at a time.
 With --drain, the check does not get --cwd and --env, and only --time-limit ends
-one that hangs.
+one that hangs. With --check, --on NODE counts as a list of one machine.
 
 MEMORY, PROCESSORS AND GPUS
 

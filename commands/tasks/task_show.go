@@ -72,7 +72,7 @@ func showTask(c *call.Call, id string, ask func(context.Context, *client.Client,
 // printTask prints a task's properties, its attempts and the tail of its output.
 func printTask(c *call.Call, t *api.Task, problems []string) error {
 	command := shellwords.Join(render.CommandWords(t.Name, t.Argv, t.Args)...)
-	facts := [][2]string{{"task", t.ID}, {"name", t.Name}, {"command", command}, {"status", t.Status}}
+	facts := [][2]string{{"task", t.ID}, {"name", t.Name}, {"command", command}, {"status", statusOf(t)}}
 	add := func(name, value string) {
 		if value != "" {
 			facts = append(facts, [2]string{name, value})
@@ -120,6 +120,15 @@ func printTask(c *call.Call, t *api.Task, problems []string) error {
 		errs = append(errs, printTail(c, t.ID, "stdout", t.Result.StdoutTail), printTail(c, t.ID, "stderr", t.Result.StderrTail))
 	}
 	return errors.Join(errs...)
+}
+
+// statusOf returns the status of a task for people. A task with elements counts as running from its submit on.
+func statusOf(t *api.Task) string {
+	hasBegun := slices.ContainsFunc(t.Elements, func(e api.Element) bool { return e.Status != api.Queued })
+	if t.Status == api.Running && len(t.Elements) > 0 && !hasBegun {
+		return t.Status + ", but nothing has started yet"
+	}
+	return t.Status
 }
 
 // resultsText says where the output and files of a task are, or returns "".

@@ -40,7 +40,7 @@ func (r *run) giveUp(ctx context.Context, id string, err error) error {
 	}
 	r.record = r.settled(task)
 	if r.isCopy() && r.record.All && !isRollout(r.record) {
-		noteMachines(r.console, r.record)
+		noteMachines(r.console, r.client, r.record)
 	}
 	why := "gave up waiting for task " + id
 	if fault, ok := errors.AsType[*core.Fault](err); ok && !isTimeout && ctx.Err() == nil {

@@ -183,7 +183,8 @@ func (f failures) note(c *console.Console, t *api.Task) {
 		return
 	}
 	line, changes := f.retryLine(t)
-	if stopped := t.Progress != nil && t.Progress.Done < t.Progress.Total; (changes || stopped) && t.Reason != nil {
+	stopped := t.Progress != nil && t.Progress.Done < t.Progress.Total
+	if (changes || stopped || isRollout(t)) && t.Reason != nil {
 		c.Warn(*t.Reason, line)
 	} else if changes {
 		c.Notef("hint: %s", line)

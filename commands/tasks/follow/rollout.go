@@ -2,6 +2,8 @@ package follow
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"slices"
 
 	"hb/commands/console"
@@ -52,10 +54,36 @@ func machineStates(task *api.Task) map[string]string {
 	return states
 }
 
+// withUnstarted returns the record of a task in which each cancelled element says whether it has started. A node of
+// the last release says that only in the element's own record.
+func withUnstarted(cl *client.Client, task *api.Task) *api.Task {
+	ctx, cancel := context.WithTimeout(context.Background(), askTimeout)
+	defer cancel()
+	record := *task
+	record.Elements = slices.Clone(task.Elements)
+	for i, e := range record.Elements {
+		if e.Status != api.Cancelled || e.Unstarted {
+			continue
+		}
+		if own, err := cl.Task(ctx, fmt.Sprintf("%s.%d", task.ID, e.N)); err == nil {
+			record.Elements[i].Unstarted = isUnstarted(own)
+		}
+	}
+	return &record
+}
+
+// isUnstarted reports whether the machine of an element has given back all attempts that it has got.
+func isUnstarted(t *api.Task) bool {
+	return !slices.ContainsFunc(t.Attempts, func(a api.Attempt) bool { return a.GivenBack == "" })
+}
+
 // noteMachines lists the machines of a rollout by their states, in the form of --on.
-func noteMachines(c *console.Console, task *api.Task) {
+func noteMachines(c *console.Console, cl *client.Client, task *api.Task) {
+	if c.Quiet {
+		return
+	}
 	names := map[string][]string{}
-	for name, state := range machineStates(task) { // Fold sorts them
+	for name, state := range machineStates(withUnstarted(cl, task)) { // Fold sorts them
 		names[state] = append(names[state], name)
 	}
 	for _, state := range []string{done, failed, untouched, unknown} {
@@ -65,11 +93,15 @@ func noteMachines(c *console.Console, task *api.Task) {
 	}
 }
 
-// noteRollout lists the machines of a rollout that has not succeeded. It is silent about a run of hb run that goes on.
-func (r *run) noteRollout() {
+// noteRollout lists the machines of a rollout that has not succeeded. It is silent if a signal has left a task of
+// hb run running.
+func (r *run) noteRollout(ctx context.Context) {
 	t := r.record
-	if t != nil && isRollout(t) && t.Status != api.Succeeded && (api.IsFinal(t.Status) || r.isExec()) {
-		noteMachines(r.console, t)
+	if t == nil || !isRollout(t) || t.Status == api.Succeeded {
+		return
+	}
+	if api.IsFinal(t.Status) || r.isExec() || errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		noteMachines(r.console, r.client, t)
 	}
 }
 
@@ -87,7 +119,7 @@ func (r *run) track(ctx context.Context, e client.TaskEvent) {
 	case e.Kind == client.ElementEnded && r.element(e.Element) != nil && e.Task != nil:
 		known := r.element(e.Element)
 		known.Status = e.Task.Status
-		known.Unstarted = !slices.ContainsFunc(e.Task.Attempts, func(a api.Attempt) bool { return a.GivenBack == "" })
+		known.Unstarted = isUnstarted(e.Task)
 	}
 }
 

@@ -60,7 +60,7 @@ func noteUnfinished(ctx context.Context, c *console.Console, cl *client.Client, 
 		noteDrained(ctx, c, cl, task, "%s is drained") // it may have been drained after the run
 	}
 	if isRollout(task) {
-		noteMachines(c, task)
+		noteMachines(c, cl, task)
 		return
 	}
 	var cancelled []string
@@ -101,14 +101,21 @@ func lateError(ctx context.Context, id string, record *api.Task, err error) erro
 		return err
 	}
 	var late []string
+	named := map[string]bool{} // only the first open step of a machine counts
 	for _, e := range record.Elements {
-		if !api.IsFinal(e.Status) && e.Node != nil {
-			late = append(late, *e.Node+" ("+e.Status+")")
+		if api.IsFinal(e.Status) || e.Node == nil || named[*e.Node] {
+			continue
 		}
+		named[*e.Node] = true
+		status := e.Status
+		if isCheck(&e) {
+			status = "check " + status
+		}
+		late = append(late, *e.Node+" ("+status+")")
 	}
 	slices.Sort(late)
 	if len(late) > 0 {
-		fault.Message += " on " + hostlist.Some(slices.Compact(late))
+		fault.Message += " on " + hostlist.Some(late)
 	}
 	return fault
 }

@@ -95,7 +95,7 @@ func (s *State) splitAmong(spec *wire.Spec, awaited func(*wire.Agreed) bool) (ta
 			why = "has no account for " + spec.By
 		}
 		failure := m.State == directory.Down && Requires(spec, id)
-		missing = append(missing, &wire.Missing{Node: uint64(id), Name: m.Row.Name, Why: why, SinceNanos: m.SinceNanos, Failure: failure, NoAccount: noAccount})
+		missing = append(missing, &wire.Missing{Node: uint64(id), Name: m.Row.Name, Why: why, SinceNanos: m.SinceNanos, Failure: failure, NoAccount: noAccount, NoCheck: s.lacksOnlyCheck(spec, m)})
 	}
 	if s.features >= core.FeaturesTurnOrder {
 		sortTargets(spec, targets, names)
@@ -267,9 +267,9 @@ func (s *State) endParent(o *Outcome, e *entry, p *wire.Task) {
 }
 
 // isExcused reports whether a task for all machines can succeed without a machine. A missing account
-// does not pass by itself as an outage does, so --skip-down does not excuse it.
+// or check does not pass by itself as an outage does, so --skip-down does not excuse it.
 func isExcused(t *wire.Task, m *wire.Missing) bool {
-	return isBusy(m) || t.Spec.SkipDown && !m.NoAccount
+	return isBusy(m) || t.Spec.SkipDown && !m.NoAccount && !m.NoCheck
 }
 
 func hasSucceeded(e *entry) bool { return e.status() == Succeeded }

@@ -5,6 +5,8 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"hb/core"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/wire"
 )
 
@@ -127,6 +129,16 @@ func unfitForTurn(spec *wire.Spec, o *wire.Offer) (why string, near int) {
 		return unfit(stepSpec(spec, check), o)
 	}
 	return "", 0
+}
+
+// lacksOnlyCheck reports whether a member would get a task, if it could run the task's check.
+func (s *State) lacksOnlyCheck(spec *wire.Spec, m *wire.Agreed) bool {
+	if s.features < core.FeaturesRollouts || m.State != directory.Up || len(spec.GetTurns().GetCheck()) == 0 {
+		return false
+	}
+	unchecked := proto.CloneOf(spec)
+	unchecked.Turns.Check = nil
+	return Objection(unchecked, m) == "" && Unfit(stepSpec(spec, check), m.Offer) != ""
 }
 
 // Reboots reports whether an element is the reboot of its member, which is not lost while
