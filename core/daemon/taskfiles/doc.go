@@ -8,6 +8,7 @@
 //	upload.go     files from clients
 //	copier.go     the driver of a copies.Machine
 //	replicate.go  what it does for blobs
+//	ahead.go      the files of a task for all members, before its attempts
 //	deferred.go   the copies that follow the submit
 //	prepare.go    the directory of an attempt; lines.go the line of an element
 //	spares.go     when the copies that wait for the next element are deleted

@@ -20,8 +20,6 @@ import (
 )
 
 const (
-	// maxAhead is how many members get the files of a task for all members before it is submitted.
-	maxAhead = 256
 	// maxSearches is how many missing blobs a member looks for at a time.
 	maxSearches = 4
 	// askLimit is how long a member may take to say whether it has a blob, or to delete a part of one.
@@ -59,7 +57,7 @@ func (m *Manager) Share(ctx context.Context, spec *wire.Spec) (least control.Sha
 }
 
 // share replicates a blob that this or another member has, until its quota is met or no member
-// is left to ask. For a task on all members, it also starts sending the blob to each of them.
+// is left to ask. For a task on all members, it also starts sending the blob to those.
 func (m *Manager) share(ctx context.Context, id blobs.ID, spec *wire.Spec) (control.Shared, error) {
 	defer m.store.Hold(id)()
 	c, err := m.cluster(ctx, false)
@@ -86,14 +84,11 @@ func (m *Manager) share(ctx context.Context, id blobs.ID, spec *wire.Spec) (cont
 		return control.Shared{Copies: 1, Deferred: true}, nil
 	}
 	defer m.deferred.hurry(id)()
-	if spec.All {
-		rest := withoutSelf(c.up)
-		if size <= blobs.MaxSmall {
-			_, rest = rank(id, rest, copies.MinCopies, true) // the first get copies anyway
-		}
-		for _, p := range rest[:min(maxAhead, len(rest))] {
-			m.o.Spawn(func() { _ = m.Fetcher.Send(m.contextFor(m.o.Context, p), id, p.Addr) })
-		}
+	ahead := c.aheadOf(id, size, spec)
+	if spec.Parallel == 0 {
+		m.sendAhead(id, ahead, maxAhead)
+	} else { // the first turn waits for the copies, which must not share the link with the other machines
+		defer m.sendAhead(id, ahead, min(ledger.MostAtOnce(spec), maxAhead)+1)
 	}
 	m.copier.setCluster(c)
 	placed, err := m.copier.Place(ctx, c.placeFor(id, size, spec))
@@ -108,6 +103,9 @@ func (c cluster) placeFor(id blobs.ID, size int64, spec *wire.Spec) copies.Place
 	place := copies.Place{File: copies.File{Key: copies.Key(id), Size: size}}
 	if i := slices.IndexFunc(c.up, func(p Peer) bool { return p.isCalled(spec.On) }); i >= 0 {
 		place.Prefer = c.up[i].ID
+	}
+	if others := c.inTurnOrder(spec); len(others) > 0 && (spec.Parallel > 0 || len(spec.Among) > 0) {
+		place.Prefer = others[0].ID
 	}
 	return place
 }

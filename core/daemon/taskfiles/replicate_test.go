@@ -111,6 +111,23 @@ func TestTheMemberThatWillRunATaskTakesOneOfItsCopies(t *testing.T) {
 	})
 }
 
+func TestOnlyTheSelectedMembersGetFilesAheadAndInTheOrderOfTheirTurns(t *testing.T) {
+	c := cluster{up: []Peer{{ID: 1, name: "d"}, {ID: 2, name: "a", self: true}, {ID: 3, name: "c"}, {ID: 4, name: "b"}}}
+	for want, spec := range map[string]*wire.Spec{
+		"":    {},
+		"bcd": {All: true},
+		"db":  {All: true, Among: []uint64{1, 2, 4}},
+	} {
+		got := ""
+		for _, p := range c.aheadOf(blobs.ID{}, blobs.MaxSmall+1, spec) {
+			got += p.name
+		}
+		if got != want {
+			t.Errorf("%v: the files go to %q, want %q", spec, got, want)
+		}
+	}
+}
+
 func TestANewOrEmptiedVoterGetsTheSmallFiles(t *testing.T) {
 	withSites(t, 9, 1, func(t *testing.T, s *sites) {
 		contents := []byte("lines")

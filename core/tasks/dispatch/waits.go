@@ -65,6 +65,9 @@ func (m *Machine) whyNotItsTurn(now core.Instant, t *wire.Task) (string, core.Ca
 			return "the check of " + h.Name + " has failed, and is repeated", core.CauseOther
 		}
 	}
+	if !isAside && t.Spec.Turns != nil && m.gates.WhyNotParallel(t) != "" {
+		return "another machine has its turn", core.CauseNotItsTurn
+	}
 	if !isAside {
 		return m.gates.WhyNotParallel(t), core.CauseOther
 	}
