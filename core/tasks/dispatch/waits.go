@@ -35,6 +35,9 @@ func (m *Machine) whyWaits(now core.Instant, r *place.Request, t *wire.Task, ver
 	return text, cause
 }
 
+// briefDownload is for how long a download does not count as a wait.
+const briefDownload = 2 * time.Second
+
 // whyTurnLasts says what the open grant of hb exec, or of a step in a turn, waits for. It returns "" for all other tasks.
 func (m *Machine) whyTurnLasts(now core.Instant, id core.TaskID) string {
 	g := m.grants.Of(id)
@@ -42,6 +45,7 @@ func (m *Machine) whyTurnLasts(now core.Instant, id core.TaskID) string {
 	case g == nil || g.Host == nil || !g.Spec.Exec && !g.Spec.GetTurns().GetUndrained():
 	case g.Host.IsDown():
 		return g.Host.Name + " does not answer, and the command may still run there"
+	case now.Sub(g.Granted) < briefDownload:
 	case g.Preparing() && (g.MayDownload(now) || !g.Spec.Exec && g.Payload.Total() > 0):
 		return g.Host.Name + " is getting the task's files"
 	}
