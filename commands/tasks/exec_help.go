@@ -42,7 +42,8 @@ to each try instead, and a shorter one also shortens the minute. If the check
 does not succeed, its machine has failed: hb prints the check's command line and
 its last output, and --parallel starts no further machine. Nothing is drained.
 If the machine goes down before its check, hb waits 30 seconds for it. A machine
-that lacks a named check does not get CMD, and fails even with --skip-down.
+that cannot run the check does not get CMD. The run then fails, even with
+--skip-down.
 
 With --exclusive, a run waits until no other task has the same KEY. It then
 keeps the key until its commands and checks have ended on all machines. So the
@@ -92,6 +93,8 @@ machines where it has failed or not started.
 
 The time in which a machine downloads the task's files does not count. hb gives
 a download up if it takes longer than 30 seconds and another 100 for each MB.
+A machine that is up but cannot get the files, as with a full disk, counts as a
+failure, even with --skip-down.
 
 With --parallel, machines take their turns in the order of --on, or by name.
 A machine that --on names singly, and that is down or does not start CMD, counts

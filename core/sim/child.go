@@ -51,11 +51,12 @@ type children struct {
 	files   map[core.Fence]bool // of attempts, on this host's disk
 	// fetching are the attempts whose files are on their way, without those that the node
 	// has given back meanwhile.
-	fetching map[core.Fence]bool
-	pids     int
-	boots    int
-	runner   *runner  // nil: none runs
-	session  *session // of the node's present process; nil: it has not begun one
+	fetching  map[core.Fence]bool
+	hasNoRoom bool // see World.RefuseFetches
+	pids      int
+	boots     int
+	runner    *runner  // nil: none runs
+	session   *session // of the node's present process; nil: it has not begun one
 }
 
 func newChildren(h *host) children {

@@ -22,6 +22,8 @@ func (c *children) fetch(g *wire.Grant) {
 	c.h.ifRunning(slow+time.Duration(luck.ExpFloat64()*float64(200*time.Millisecond)), func() {
 		got := node.FilesFetched{Fence: fence}
 		switch n := luck.IntN(12); {
+		case c.hasNoRoom:
+			got.Why, got.NoRoom = "the disk is full", true
 		case slow > 0:
 			c.files[fence] = true
 		case n == 0:
@@ -44,3 +46,6 @@ func (c *children) fetch(g *wire.Grant) {
 
 // DelayFetches makes the files of each task take d longer to reach a machine. They then always arrive.
 func (w *World) DelayFetches(d time.Duration) { w.referee.fetchTakes = d }
+
+// RefuseFetches leaves a host no room for the files of any task.
+func (w *World) RefuseFetches(i int) { w.hosts[i].children.hasNoRoom = true }

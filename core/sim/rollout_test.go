@@ -394,6 +394,26 @@ func TestSlowFilesDoNotCountAgainstTheStartOfExec(t *testing.T) {
 	}
 }
 
+func TestAMachineThatCannotGetTheFilesStopsARolloutEvenWithSkipDown(t *testing.T) {
+	for name, turns := range map[string]*wire.Turns{"plain": nil, "with a check": rolloutSpec("", "").Turns} {
+		t.Run(name, func(t *testing.T) {
+			r := startRolloutWorld(t, 1)
+			r.DelayFetches(time.Millisecond)
+			r.RefuseFetches(1)
+			spec := withFiles(execSpec())
+			spec.Parallel, spec.SkipDown, spec.Turns = 1, true, turns
+			id := r.start(spec)
+			r.pass(time.Minute)
+			r.wantStatus(id, ledger.Failed)
+			for host := range rolloutMembers {
+				if ran := len(r.processesOn(host, id)) > 0; ran != (host == 0) {
+					t.Errorf("n%d has run the command: %t", host+1, ran)
+				}
+			}
+		})
+	}
+}
+
 func TestExecWithFilesDoesNotStartAfterAnOutage(t *testing.T) {
 	for name, cut := range map[string]func(*rolloutWorld, int){
 		"of its machine": func(r *rolloutWorld, host int) { r.isolate(host) },

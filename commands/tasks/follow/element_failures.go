@@ -16,7 +16,8 @@ func (p *elementPrinter) failure(t *api.Task) string {
 	switch cannotRun := t.Result != nil && t.Result.Error != nil; {
 	case t.Exit != nil && *t.Exit == 0:
 	case t.ReasonCause == core.CauseSkipped: // noteMissing names its member
-	case t.ReasonCause == core.CauseCancelled && len(t.Attempts) == 0 && !p.rolling && isRollout(p.run.record): // it is listed as untouched
+	case t.ReasonCause == core.CauseCancelled && len(t.Attempts) == 0 && !p.rolling && isRollout(p.run.record):
+		return "not started: " + render.Text(t.Reason)
 	case cannotRun && p.rolling:
 		return *t.Result.Error
 	case cannotRun:

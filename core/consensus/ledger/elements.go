@@ -94,8 +94,9 @@ func (s *State) splitAmong(spec *wire.Spec, awaited func(*wire.Agreed) bool) (ta
 		if noAccount { // even if it is drained, too
 			why = "has no account for " + spec.By
 		}
-		failure := m.State == directory.Down && Requires(spec, id)
-		missing = append(missing, &wire.Missing{Node: uint64(id), Name: m.Row.Name, Why: why, SinceNanos: m.SinceNanos, Failure: failure, NoAccount: noAccount, NoCheck: s.lacksOnlyCheck(spec, m)})
+		noCheck := s.lacksOnlyCheck(spec, m)
+		failure := (m.State == directory.Down || noCheck) && Requires(spec, id)
+		missing = append(missing, &wire.Missing{Node: uint64(id), Name: m.Row.Name, Why: why, SinceNanos: m.SinceNanos, Failure: failure, NoAccount: noAccount, NoCheck: noCheck})
 	}
 	if s.features >= core.FeaturesTurnOrder {
 		sortTargets(spec, targets, names)

@@ -30,15 +30,20 @@ func skipDrained(s *State, o *Outcome, m *wire.Agreed) {
 }
 
 // leaveOut ends a queued element whose machine, as the leader has found, does not start it. The machine
-// then counts like one that was down when the task began.
-func leaveOut(s *State, o *Outcome, e *entry, why string) {
+// then counts like one that was down when the task began, unless the leader fails the element.
+func leaveOut(s *State, o *Outcome, e *entry, c *wire.Requeue) {
 	t := o.Task
 	if s.features < core.FeaturesEachMachine || t.Status != Queued || t.Target == 0 || t.Spec.Drains() {
 		o.Verdict = refuse(core.CodeNo, "task %s does not wait for one machine of --all", Name(t))
 		return
 	}
 	t = revise(t)
-	skipElement(s, o, e, t, strings.ToValidUTF8(why[:min(len(why), maxLeftOut)], ""))
+	if c.Fails && s.features >= core.FeaturesRollouts {
+		r := &wire.Result{Exit: int32(core.CodeNo), Error: core.Shorten(c.Reason, KeepTail)}
+		s.end(o, e, t, Failed, r.Error, r)
+		return
+	}
+	skipElement(s, o, e, t, strings.ToValidUTF8(c.Reason[:min(len(c.Reason), maxLeftOut)], ""))
 	o.Task = t
 }
 

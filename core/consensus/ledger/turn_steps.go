@@ -137,8 +137,8 @@ func (s *State) lacksOnlyCheck(spec *wire.Spec, m *wire.Agreed) bool {
 		return false
 	}
 	unchecked := proto.CloneOf(spec)
-	unchecked.Turns.Check = nil
-	return Objection(unchecked, m) == "" && Unfit(stepSpec(spec, check), m.Offer) != ""
+	unchecked.Turns = &wire.Turns{Bare: spec.Turns.Bare, Reboot: spec.Turns.Reboot}
+	return Objection(unchecked, m) == "" && Objection(spec, m) != ""
 }
 
 // Reboots reports whether an element is the reboot of its member, which is not lost while

@@ -26,4 +26,10 @@ func TestSkipDownExcusesNoMachineThatLacksOnlyTheCheck(t *testing.T) {
 			t.Errorf("%s: excused = %t, want %t", name, got, c.want)
 		}
 	}
+	spec.Pool = "spot"
+	spec.Turns.Named = false
+	older := &wire.Agreed{State: directory.Up, Offer: &wire.Offer{Free: true}, Row: &wire.Row{Pool: "spot", Features: uint32(core.FeaturesRollouts - 1)}}
+	if !s.lacksOnlyCheck(spec, older) {
+		t.Error("a worker that is too old for the check is excused")
+	}
 }

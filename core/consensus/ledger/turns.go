@@ -67,6 +67,9 @@ func (s *State) WhyNotItsTurn(t *wire.Task) (string, core.Cause) {
 		}
 		return "it has failed on another machine, and is tried there again first", core.CauseOther
 	}
+	if !inTurns(t) && t.Spec.Exec && s.features >= core.FeaturesRollouts {
+		return s.whyNoPlace(t)
+	}
 	if !inTurns(t) || IsFinal(t.Status) {
 		return "", ""
 	}

@@ -40,7 +40,21 @@ func (s *State) whyNotUndrainedTurn(t *wire.Task) (string, core.Cause) {
 		}
 		return "", ""
 	}
-	if t.Spec.Parallel == 0 || t.Status != Queued || t.Failures > 0 {
+	return s.whyNoPlace(t)
+}
+
+// keepsPlace reports whether a queued element of hb exec, or of undrained turns, takes a place of --parallel.
+// Its machine's turn has begun, and may yet fail.
+func (s *State) keepsPlace(t *wire.Task) bool {
+	if IsCheck(t) {
+		return s.stepBefore(t).status() == Succeeded
+	}
+	return t.Failures > 0 || t.Spec.Exec && len(t.Attempts) > 0
+}
+
+// whyNoPlace says that the turn of such an element cannot begin, because other machines have all places, or returns "".
+func (s *State) whyNoPlace(t *wire.Task) (string, core.Cause) {
+	if t.N == 0 || t.Spec.Parallel == 0 || t.Status != Queued || s.keepsPlace(t) {
 		return "", ""
 	}
 	parent := s.tasks.taskOf(t)
@@ -49,7 +63,7 @@ func (s *State) whyNotUndrainedTurn(t *wire.Task) (string, core.Cause) {
 		if taken >= MostAtOnce(t.Spec) {
 			break
 		}
-		if e.task.Failures > 0 || IsCheck(e.task) && s.stepBefore(e.task).status() == Succeeded {
+		if s.keepsPlace(e.task) {
 			taken++
 		}
 	}

@@ -1,9 +1,9 @@
 package taskfiles
 
 import (
-	"cmp"
 	"slices"
 
+	"hb/core/consensus/ledger"
 	"hb/core/files/blobs"
 	"hb/core/files/copies"
 	"hb/core/wire"
@@ -14,21 +14,21 @@ import (
 // maxAhead is how many members get the files in this way.
 const maxAhead = 256
 
-// inTurnOrder returns the other members that a task for all members may select, in the order of their turns. It
-// returns nil for any other task.
-func (c cluster) inTurnOrder(spec *wire.Spec) []Peer {
+// selectedBy returns the other members that a task for all members selects. It returns nil for any other task. If the
+// task is for a pool, all members count, because its workers fetch from them.
+func (c cluster) selectedBy(spec *wire.Spec) []Peer {
 	if !spec.All {
 		return nil
 	}
-	place := func(p Peer) int { return slices.Index(spec.Among, uint64(p.ID)) }
-	others := slices.DeleteFunc(slices.Clone(c.up), func(p Peer) bool { return p.self || len(spec.Among) > 0 && place(p) < 0 })
-	slices.SortFunc(others, func(a, b Peer) int { return cmp.Or(cmp.Compare(place(a), place(b)), cmp.Compare(a.name, b.name)) })
-	return others
+	return slices.DeleteFunc(withoutSelf(c.up), func(p Peer) bool {
+		isListed := len(spec.Among) == 0 || slices.Contains(spec.Among, uint64(p.ID))
+		return spec.Pool == "" && !(isListed && ledger.MeantFor(spec, &wire.Row{Tags: c.tags[p.ID]}))
+	})
 }
 
 // aheadOf returns the members that get a blob of a task ahead of their attempts.
 func (c cluster) aheadOf(id blobs.ID, size int64, spec *wire.Spec) []Peer {
-	ahead := c.inTurnOrder(spec)
+	ahead := c.selectedBy(spec)
 	if size <= blobs.MaxSmall {
 		first, _ := rank(id, withoutSelf(c.up), copies.MinCopies, true) // these get copies anyway
 		ahead = slices.DeleteFunc(ahead, func(p Peer) bool { return slices.Contains(first, p) })
@@ -36,18 +36,10 @@ func (c cluster) aheadOf(id blobs.ID, size int64, spec *wire.Spec) []Peer {
 	return ahead[:min(maxAhead, len(ahead))]
 }
 
-// sendAhead has members fetch a blob in the given order, so many at once. It does not wait for them.
-func (m *Manager) sendAhead(id blobs.ID, members []Peer, atOnce int) {
-	next := make(chan Peer, len(members))
+// sendAhead has members fetch a blob, and does not wait for them. They fetch it all at once, even if they take
+// turns, because they pass its pieces on to each other.
+func (m *Manager) sendAhead(id blobs.ID, members []Peer) {
 	for _, p := range members {
-		next <- p
-	}
-	close(next)
-	for range min(atOnce, len(members)) {
-		m.o.Spawn(func() {
-			for p := range next {
-				_ = m.Fetcher.Send(m.contextFor(m.o.Context, p), id, p.Addr) // otherwise its attempt fetches the blob
-			}
-		})
+		m.o.Spawn(func() { _ = m.Fetcher.Send(m.contextFor(m.o.Context, p), id, p.Addr) }) // or else its attempt fetches the blob
 	}
 }

@@ -32,6 +32,7 @@ type cluster struct {
 	up              []Peer // including this member
 	members, voters int    // including those that are down
 	down            []Peer
+	tags            map[core.NodeID]map[string]string
 	isolated        bool
 	features        core.Features
 	roster          copies.Roster
@@ -44,7 +45,7 @@ func (c cluster) largeCopies() int { return copies.Wanted(c.members, c.voters) }
 // cluster returns the current view. If agreed is set, it first waits for a quorum.
 func (m *Manager) cluster(ctx context.Context, agreed bool) (cluster, error) {
 	view, err := ask[status.MembersView](ctx, m, status.GetMembers{Agreed: agreed})
-	c := cluster{isolated: view.Isolated, features: view.Features}
+	c := cluster{isolated: view.Isolated, features: view.Features, tags: map[core.NodeID]map[string]string{}}
 	hasLeader := m.o.Worker && !view.Isolated
 	for _, v := range view.Members {
 		p := PeerOf(v)
@@ -55,6 +56,7 @@ func (m *Manager) cluster(ctx context.Context, agreed bool) (cluster, error) {
 			continue
 		}
 		c.members++
+		c.tags[p.ID] = v.Tags
 		if p.voter {
 			c.voters++
 		}

@@ -84,12 +84,7 @@ func (m *Manager) share(ctx context.Context, id blobs.ID, spec *wire.Spec) (cont
 		return control.Shared{Copies: 1, Deferred: true}, nil
 	}
 	defer m.deferred.hurry(id)()
-	ahead := c.aheadOf(id, size, spec)
-	if spec.Parallel == 0 {
-		m.sendAhead(id, ahead, maxAhead)
-	} else { // the first turn waits for the copies, which must not share the link with the other machines
-		defer m.sendAhead(id, ahead, min(ledger.MostAtOnce(spec), maxAhead)+1)
-	}
+	m.sendAhead(id, c.aheadOf(id, size, spec))
 	m.copier.setCluster(c)
 	placed, err := m.copier.Place(ctx, c.placeFor(id, size, spec))
 	if err == nil && placed.Copies == 0 {
@@ -104,7 +99,7 @@ func (c cluster) placeFor(id blobs.ID, size int64, spec *wire.Spec) copies.Place
 	if i := slices.IndexFunc(c.up, func(p Peer) bool { return p.isCalled(spec.On) }); i >= 0 {
 		place.Prefer = c.up[i].ID
 	}
-	if others := c.inTurnOrder(spec); len(others) > 0 && (spec.Parallel > 0 || len(spec.Among) > 0) {
+	if others := c.selectedBy(spec); len(others) > 0 && len(spec.Among)+len(spec.Where) > 0 {
 		place.Prefer = others[0].ID
 	}
 	return place

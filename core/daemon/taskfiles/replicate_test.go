@@ -14,6 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"hb/core"
 	"hb/core/control"
 	"hb/core/files/blobs"
 	"hb/core/wire"
@@ -111,11 +112,13 @@ func TestTheMemberThatWillRunATaskTakesOneOfItsCopies(t *testing.T) {
 	})
 }
 
-func TestOnlyTheSelectedMembersGetFilesAheadAndInTheOrderOfTheirTurns(t *testing.T) {
+func TestOnlyTheSelectedMembersGetFilesAhead(t *testing.T) {
 	c := cluster{up: []Peer{{ID: 1, name: "d"}, {ID: 2, name: "a", self: true}, {ID: 3, name: "c"}, {ID: 4, name: "b"}}}
+	c.tags = map[core.NodeID]map[string]string{3: {"role": "web"}}
 	for want, spec := range map[string]*wire.Spec{
 		"":    {},
-		"bcd": {All: true},
+		"dcb": {All: true},
+		"c":   {All: true, Where: []string{"role=web"}},
 		"db":  {All: true, Among: []uint64{1, 2, 4}},
 	} {
 		got := ""

@@ -3,11 +3,15 @@ package dispatch
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/tasks/dispatch/fleet"
 	"hb/core/tasks/dispatch/queue"
+	"hb/core/tasks/dispatch/task"
+	"hb/core/wire"
 )
 
 // This file places the elements of hb exec. grants/exec.go has their rules about time.
@@ -28,7 +32,7 @@ func (m *Machine) startExecs(now core.Instant) {
 		switch {
 		case h != nil && h.IsDown() && ledger.IsCheck(t): // leaveOutUnable ends it
 		case h == nil || now >= m.grants.StartDeadline(now, t):
-			m.leaveOut(now, l, cmp.Or(t.Reason, "the cluster was too slow")+", so the command did not start in time")
+			m.endLateExec(now, l, t, h)
 		case ledger.Outdated(t.Spec, h.Row.Row) != "":
 			m.leaveOut(now, l, "too old for hb exec")
 		case !h.IsUp() || m.fleet.Restarted(h) || m.opt.Ledger().Paused():
@@ -37,6 +41,17 @@ func (m *Machine) startExecs(now core.Instant) {
 			m.assign(now, l, 0, m.request(now, l, l.First()), h, extraSlot)
 		}
 	}
+}
+
+// endLateExec ends the first element of a lane, whose time for a start is over. If its machine is up and has not got
+// the task's files, the element fails. Otherwise the machine counts as not reached. The host may be nil.
+func (m *Machine) endLateExec(now core.Instant, l *queue.Lane, t *wire.Task, h *fleet.Host) {
+	lacksFiles := h != nil && h.IsUp() && len(t.Attempts) > 0 && task.BringsFiles(t.Spec) && !ledger.IsCheck(t)
+	if lacksFiles && m.opt.Ledger().Features() >= core.FeaturesRollouts {
+		m.endFirst(now, l, &wire.Requeue{Reason: strings.TrimPrefix(t.Reason, h.Name+": "), Fails: true})
+		return
+	}
+	m.leaveOut(now, l, cmp.Or(t.Reason, "the cluster was too slow")+", so the command did not start in time")
 }
 
 // endStalledExecs ends the elements that wait for their turn while silent machines hold all places of

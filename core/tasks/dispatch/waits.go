@@ -69,7 +69,8 @@ func (m *Machine) whyNotItsTurn(now core.Instant, t *wire.Task) (string, core.Ca
 			return "the check of " + h.Name + " has failed, and is repeated", core.CauseOther
 		}
 	}
-	if !isAside && t.Spec.Turns != nil && m.gates.WhyNotParallel(t) != "" {
+	takesTurns := t.Spec.Turns != nil || t.Spec.Exec
+	if !isAside && takesTurns && (m.gates.WhyNotParallel(t) != "" || m.opt.Ledger().AwaitsTurn(t) != "") {
 		return "another machine has its turn", core.CauseNotItsTurn
 	}
 	if !isAside {

@@ -78,7 +78,7 @@ func (m *Machine) lackedRoom(now core.Instant, a *attempt, shortage string) {
 		return
 	}
 	why := "its files do not fit on this member: " + shortage
-	if !a.roomElsewhere {
+	if !a.roomElsewhere && !a.isExec() {
 		why += "; it fails after at most " + limit + " without room"
 	}
 	a.lacksRoom = true

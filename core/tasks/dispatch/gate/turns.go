@@ -12,7 +12,8 @@ func (k *Keeper) awaitsTurn(info *task.Info) bool {
 	if k.awaitsPredecessor(info) {
 		return true
 	}
-	if info.Spec.Turns == nil && !ledger.RetriesKeepPlace(info.Spec) {
+	keepsPlaces := info.Spec.Exec && info.Spec.Parallel > 0 || ledger.RetriesKeepPlace(info.Spec)
+	if info.Spec.Turns == nil && !keepsPlaces {
 		return false
 	}
 	t, known := k.opt.Ledger().Task(info.ID)
