@@ -82,6 +82,9 @@ func (w *World) onlyExecRemains() bool {
 		if t.Held && slices.ContainsFunc(slices.Concat(t.Spec.After, t.Spec.AfterEnded), isBlocked) {
 			blocked[core.TaskID(t.Id)] = true
 		}
+		if holder, held := state.Holder(t.Spec.Exclusive); held && isBlocked(holder.Id) {
+			blocked[core.TaskID(t.Id)] = true
+		}
 		if !isBlocked(t.Id) && slices.Contains(w.crowd.tasks, core.TaskID(t.Id)) {
 			return false
 		}

@@ -260,6 +260,9 @@ func TestRolloutsAmidFaults(t *testing.T) {
 		}
 		r.pass(time.Minute)
 		r.Heal()
+		for host := range rolloutMembers { // a node that was still stopping has missed its restart
+			r.Restart(host)
+		}
 		r.pass(30 * time.Second)
 		r.judge()
 	})
@@ -411,6 +414,27 @@ func TestAMachineThatCannotGetTheFilesStopsARolloutEvenWithSkipDown(t *testing.T
 				}
 			}
 		})
+	}
+}
+
+func TestANamedMachineThatLacksTheCheckStopsARolloutEvenWithSkipDown(t *testing.T) {
+	r := startRolloutWorld(t, 1)
+	r.Configure(0, &wire.Offer{Free: true})
+	r.Configure(1, &wire.Offer{Free: true, Tasks: []*wire.Definition{{Name: "well"}}})
+	for host := range 2 {
+		r.Kill(host)
+		r.Restart(host)
+	}
+	r.pass(20 * time.Second)
+	spec := rolloutSpec("1s", "")
+	spec.Turns.Check, spec.Turns.Named = []string{"well"}, true
+	spec.Among = []uint64{uint64(r.idOf(0)), uint64(r.idOf(1))}
+	spec.Required, spec.SkipDown = slices.Sorted(slices.Values(spec.Among)), true
+	id := r.start(spec)
+	r.awaitEnd(id)
+	r.wantStatus(id, ledger.Failed)
+	if n := len(r.processesOn(1, id)); n > 0 {
+		t.Errorf("the second machine has run %d processes, want none", n)
 	}
 }
 

@@ -16,7 +16,7 @@ func (p *elementPrinter) failure(t *api.Task) string {
 	switch cannotRun := t.Result != nil && t.Result.Error != nil; {
 	case t.Exit != nil && *t.Exit == 0:
 	case t.ReasonCause == core.CauseSkipped: // noteMissing names its member
-	case t.ReasonCause == core.CauseCancelled && len(t.Attempts) == 0 && !p.rolling && isRollout(p.run.record):
+	case t.ReasonCause == core.CauseCancelled && isUnstarted(t) && !p.rolling && isRollout(p.run.record):
 		return "not started: " + render.Text(t.Reason)
 	case cannotRun && p.rolling:
 		return *t.Result.Error

@@ -95,7 +95,7 @@ func (s *State) splitAmong(spec *wire.Spec, awaited func(*wire.Agreed) bool) (ta
 			why = "has no account for " + spec.By
 		}
 		noCheck := s.lacksOnlyCheck(spec, m)
-		failure := (m.State == directory.Down || noCheck) && Requires(spec, id)
+		failure := m.State == directory.Down && Requires(spec, id) || noCheck && stopsAt(spec, id)
 		missing = append(missing, &wire.Missing{Node: uint64(id), Name: m.Row.Name, Why: why, SinceNanos: m.SinceNanos, Failure: failure, NoAccount: noAccount, NoCheck: noCheck})
 	}
 	if s.features >= core.FeaturesTurnOrder {

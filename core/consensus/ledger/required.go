@@ -17,8 +17,13 @@ import (
 // Requires reports whether a task must not skip node. If that machine is down when its turn comes, it
 // counts towards the task's limit of failures.
 func Requires(spec *wire.Spec, node core.NodeID) bool {
+	return !spec.SkipDown && stopsAt(spec, node)
+}
+
+// stopsAt is like Requires, but for a machine that --skip-down does not excuse.
+func stopsAt(spec *wire.Spec, node core.NodeID) bool {
 	stopsAtFailure := spec.Parallel > 0 && FailureLimit(spec) > 0
-	return stopsAtFailure && !spec.SkipDown && slices.Contains(spec.Required, uint64(node))
+	return stopsAtFailure && slices.Contains(spec.Required, uint64(node))
 }
 
 // WithoutRequired returns spec without Required. It returns a copy if that changes anything.
