@@ -71,6 +71,9 @@ func (w *world) drawTaskRequest() *wire.Command {
 		if !known {
 			return nil
 		}
+		if array := w.lastEndedArray(); array != nil && w.Chance(25) { // only an array can have a repetition
+			t = array
+		}
 		spec, fault := tasks.RetrySpec(t)
 		if fault != nil {
 			return nil
@@ -99,6 +102,17 @@ func (w *world) drawTaskRequest() *wire.Command {
 		spec.Required = nil
 	}
 	return w.submit(spec, "")
+}
+
+// lastEndedArray returns the latest list or array among the tasks that have ended recently, or nil.
+func (w *world) lastEndedArray() *wire.Task {
+	const recent = 20
+	for _, t := range slices.Backward(w.state.Recent(recent)) {
+		if t.Spec.Array > 0 {
+			return t
+		}
+	}
+	return nil
 }
 
 func (w *world) submit(s *wire.Spec, schedule string) *wire.Command {
