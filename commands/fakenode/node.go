@@ -207,8 +207,8 @@ func (f *Node) answer(r node.Request) any {
 		return f.task(q.Task)
 	case tasks.Cancel:
 		return f.cancel(q.Task)
-	case tasks.Retry:
-		return f.retry(q)
+	case tasks.ListRetries:
+		return tasks.ListView{}
 	case work.GetRuns:
 		return work.RunsView{}
 	case tasks.Explain:
@@ -354,17 +354,6 @@ func (f *Node) cancel(id core.TaskID) any {
 		f.changed()
 	}
 	return t
-}
-
-func (f *Node) retry(q tasks.Retry) any {
-	t := f.tasks[q.Task]
-	switch {
-	case t == nil:
-		return Unheard(q.Task)
-	case t.EndedNanos == 0:
-		return core.Faultf(core.CodeNo, "task %s has not ended: it is %s", q.Task, t.Status)
-	}
-	return f.submit(tasks.Submit{Task: q.As, Spec: t.Spec})
 }
 
 func explained() *wire.Explained {

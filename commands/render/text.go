@@ -12,6 +12,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"hb/core"
 	"hb/core/api"
 	"hb/core/text/shellwords"
 )
@@ -38,6 +39,15 @@ func Duration(d time.Duration) string {
 		return fmt.Sprintf("%d h", int(d.Hours()))
 	}
 	return fmt.Sprintf("%d days", int(d.Hours()/24))
+}
+
+// RunTime returns how long a task has run, given in seconds: to the millisecond, or from a minute on to the second.
+func RunTime(seconds float64) string {
+	d := time.Duration(seconds * float64(time.Second)).Round(time.Millisecond)
+	if d >= time.Minute {
+		d = d.Round(time.Second)
+	}
+	return core.FormatDuration(d)
 }
 
 // Size returns a number of bytes with three digits, like "1.5 MiB".

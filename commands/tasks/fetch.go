@@ -80,6 +80,9 @@ func runFetch(c *call.Call) error {
 		if err := choosePlan(c, &o, task, c.Words[1:]); err != nil {
 			return err
 		}
+		if task, err = r.followRetries(ctx, cl, task); err != nil {
+			return err
+		}
 		if err := r.checkStarted(task); err != nil {
 			return err
 		}

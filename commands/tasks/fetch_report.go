@@ -1,6 +1,7 @@
 package tasks
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 	"hb/core"
 	"hb/core/api"
 	"hb/core/client"
+	"hb/core/items"
 	"hb/core/text/hostlist"
 )
 
@@ -29,9 +31,45 @@ type fetchReporter struct {
 	later bool
 	// unreached lists the members on which a task with --all did not run. It is set only if later is true.
 	unreached []string
+	// unbegun counts the results of the elements that a list or an array has not begun. It is set only if later is true.
+	unbegun int
+	isOpen  bool // the task may still begin them
+	// waitFor lists the tasks that must end before all results are there: the task itself, or its open retries.
+	waitFor []string
 }
 
 func (r *fetchReporter) note(text string) { r.console.Notef("hb: %s", render.Safe(text)) }
+
+// followRetries returns the record that has the newest results of a task, and says if they come from its retries.
+func (r *fetchReporter) followRetries(ctx context.Context, cl *client.Client, task *api.Task) (*api.Task, error) {
+	newest, err := cl.NewestResults(ctx, task)
+	if err != nil {
+		return nil, err
+	}
+	used := map[string]bool{newest.ID: true}
+	for _, e := range newest.Elements {
+		id, _, _ := strings.Cut(e.ID, ".")
+		used[id] = true
+	}
+	var retries []string
+	for _, retry := range task.RetriedAs {
+		if used[retry.ID] {
+			retries = append(retries, retry.ID)
+		}
+		if !api.IsFinal(retry.Status) {
+			r.waitFor = append(r.waitFor, retry.ID)
+		}
+	}
+	if len(retries) > 0 {
+		r.note(fmt.Sprintf("task %s was repeated, so hb takes the newer results of %s", task.ID, hostlist.Some(retries)))
+	}
+	return newest, nil
+}
+
+// waitAndFetch returns the line that fetches once all elements have ended.
+func (r *fetchReporter) waitAndFetch() string {
+	return "hb task wait " + cmp.Or(strings.Join(r.waitFor, " "), r.id) + "; " + fetchLine(r.id, r.words)
+}
 
 // download fetches the results of a task with a progress bar, and reports on them. It calls wait
 // to wait for them.
@@ -56,6 +94,11 @@ func (r *fetchReporter) download(ctx context.Context, cl *client.Client, task *a
 		}
 		if task.Status != api.Succeeded { // otherwise it was allowed to skip them
 			report.Total += len(task.Missing) * len(o.Plan.Rules)
+		}
+		if len(task.Elements) > 0 {
+			r.unbegun = max(0, int(task.Array)-len(task.Elements)) * len(o.Plan.Rules)
+			r.isOpen = task.Ended == nil
+			report.Total += r.unbegun
 		}
 	}
 	return r.conclude(ctx, report, len(task.Elements) > 0)
@@ -101,6 +144,11 @@ func (r *fetchReporter) conclude(ctx context.Context, report client.DownloadRepo
 	noun := "elements"
 	if slices.ContainsFunc(report.Missing, isOfLine) {
 		noun = "lines"
+	}
+	if r.isOpen {
+		open += r.unbegun
+	} else if r.unbegun > 0 {
+		summary += fmt.Sprintf("; %d missing from %s that never started", r.unbegun, noun)
 	}
 	if open > 0 {
 		summary += fmt.Sprintf("; %d missing from %s that have not ended", open, noun)
@@ -149,7 +197,7 @@ func refusalOf(report client.DownloadReport) error {
 // Open is how many results are missing because their elements have not ended.
 func (r *fetchReporter) incomplete(report client.DownloadReport, open int, summary string) error {
 	if open > 0 || slices.ContainsFunc(report.Partial, func(p client.Part) bool { return !api.IsFinal(p.Status) }) {
-		return core.Faultf(core.CodeBusy, "%s", summary).WithHint("hb task wait %s; %s", r.id, fetchLine(r.id, r.words))
+		return core.Faultf(core.CodeBusy, "%s", summary).WithHint("%s", r.waitAndFetch())
 	}
 	return core.Faultf(core.CodeNo, "%s", summary).WithHint("%s", retryAndFetch("hb task retry --failed "+r.id, r.words))
 }
@@ -178,7 +226,7 @@ func (r *fetchReporter) faults(report client.DownloadReport, elements bool) (fau
 			fault.Hint = "for PATH:TO, type " + fetchLine(r.id, []string{"--fetch", m.Path})
 		case m.Absent() && !api.IsFinal(m.Part.Status):
 			fault.Message = m.Path + ": the task has not ended, and has no such file yet"
-			fault.Hint = "hb task wait " + r.id + "; " + fetchLine(r.id, r.words)
+			fault.Hint = r.waitAndFetch()
 		case fault.Cause == core.CauseNoConnection:
 			fault.Hint += ": " + fetchLine(r.id, r.words)
 		case m.Away():
@@ -213,7 +261,7 @@ func (r *fetchReporter) retryLost(report client.DownloadReport) string {
 		return ""
 	}
 	id, _, _ := strings.Cut(r.id, ".")
-	return retryAndFetch("hb task retry --only "+formatNumbers(slices.Compact(lost))+" "+id, r.words)
+	return retryAndFetch("hb task retry --only "+items.FormatNumbers(slices.Compact(lost))+" "+id, r.words)
 }
 
 // retryAndFetch returns a shell line that runs a retry, and fetches its results. It shows the output of a
@@ -246,23 +294,6 @@ func labelsOf(parts []client.Part) string {
 		labels = append(labels, fmt.Sprintf("and %d more", len(parts)-maxNamed))
 	}
 	return strings.Join(labels, ", ")
-}
-
-// formatNumbers writes ascending numbers as parseNumbers reads them: 1-3,7.
-func formatNumbers(numbers []uint32) string {
-	var words []string
-	for len(numbers) > 0 {
-		n := 1
-		for n < len(numbers) && numbers[n] == numbers[n-1]+1 {
-			n++
-		}
-		word := fmt.Sprint(numbers[0])
-		if n > 1 {
-			word += fmt.Sprint("-", numbers[n-1])
-		}
-		words, numbers = append(words, word), numbers[n:]
-	}
-	return strings.Join(words, ",")
 }
 
 // maxNumbers exceeds the number of elements of any task.

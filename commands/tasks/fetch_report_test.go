@@ -3,11 +3,13 @@ package tasks
 import (
 	"slices"
 	"testing"
+
+	"hb/core/items"
 )
 
 func TestNumbersOfElementsAreReadAsTheyAreWritten(t *testing.T) {
 	want := []uint32{1, 2, 3, 7, 9, 10}
-	list := formatNumbers(want)
+	list := items.FormatNumbers(want)
 	if got, err := parseNumbers(list); list != "1-3,7,9-10" || err != nil || !slices.Equal(got, want) {
 		t.Errorf("%q is read as %v: %v", list, got, err)
 	}

@@ -26,13 +26,16 @@ func taskArg(c *call.Call) (string, error) {
 	return resolveID(c, c.Words[0])
 }
 
-// resolveIDs replaces each prefix in the lists with its whole ID.
-func resolveIDs(c *call.Call, lists ...[]string) (err error) {
-	for _, ids := range lists {
-		for i := range ids {
-			if ids[i], err = resolveID(c, ids[i]); err != nil {
+// resolveIDs replaces each prefix in the lists with its whole ID. A colon and a path may follow the prefix.
+func resolveIDs(c *call.Call, lists ...[]string) error {
+	for _, words := range lists {
+		for i, word := range words {
+			prefix, _, _ := strings.Cut(word, ":")
+			id, err := resolveID(c, prefix)
+			if err != nil {
 				return err
 			}
+			words[i] = id + word[len(prefix):]
 		}
 	}
 	return nil

@@ -32,7 +32,6 @@ func runTaskRetry(c *call.Call) error {
 		return follow.ExplainOpen(ctx, cl, id, err)
 	}
 	if old, err := cl.Task(ctx, id); err == nil {
-		warnOfDroppedOrder(c, old)
 		follow.NoteSentFiles(c.Console(), old)
 	}
 	return printSubmitted(c, got)

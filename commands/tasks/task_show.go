@@ -83,6 +83,10 @@ func printTask(c *call.Call, t *api.Task, problems []string) error {
 		add("item", "unknown: "+*t.ItemLost)
 	}
 	add("reason", render.Text(t.Reason))
+	add("retry of", t.RetryOf)
+	for _, retry := range t.RetriedAs {
+		add("retried as", retry.ID+" ("+retry.Status+")")
+	}
 	for _, problem := range problems {
 		add("note", problem)
 	}
@@ -231,6 +235,9 @@ func printElements(c *call.Call, t *api.Task) error {
 	lines := slices.ContainsFunc(t.Elements, func(e api.Element) bool { return e.Item != nil })
 	steps := slices.ContainsFunc(t.Elements, func(e api.Element) bool { return e.Step != nil })
 	elements := t.Elements
+	if !steps {
+		table.Header, table.Drop = append(table.Header, "TOOK"), []string{"TOOK"}
+	}
 	switch {
 	case lines:
 		table.Header, table.Shrink = append(table.Header, "ITEM"), []string{"ITEM"}
@@ -256,6 +263,9 @@ func printElements(c *call.Call, t *api.Task) error {
 			continue
 		}
 		row := []string{strconv.Itoa(int(e.N)), render.Text(e.Node), e.Status, render.Number(e.Exit)}
+		if !steps {
+			row = append(row, tookText(e))
+		}
 		switch {
 		case lines:
 			row = append(row, render.Text(e.Item))
@@ -295,6 +305,14 @@ func printElements(c *call.Call, t *api.Task) error {
 		return err
 	}
 	return table.Write(c.Stdout, c.Width(), c.Color())
+}
+
+// tookText returns how long an element has run, or "" unless it has run and ended.
+func tookText(e api.Element) string {
+	if e.Took == 0 {
+		return ""
+	}
+	return render.RunTime(e.Took)
 }
 
 // shownLines and shownBytes limit how much of each stream hb task show prints.

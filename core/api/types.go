@@ -183,6 +183,9 @@ type Spec struct {
 	After      []string   `json:"after"`
 	AfterEnded []string   `json:"after_ended"`
 	At         *time.Time `json:"at"`
+	// From names tasks whose results each attempt finds in its directory, as ID, ID.N or ID:PATH. The task waits
+	// for them as for After, or for their retries. It needs hb 0.13 on all members.
+	From []string `json:"from,omitempty"`
 	// Files is a tar archive. Each attempt runs in a new directory, into which the archive is
 	// unpacked; without an ID the directory is empty.
 	Files *Blob `json:"files"`
@@ -264,6 +267,11 @@ type Element struct {
 	Retried bool `json:"retried,omitempty"`
 	// Unstarted is true if it is for one machine, and has ended without having started there.
 	Unstarted bool `json:"unstarted,omitempty"`
+	// Took is how long its last attempt ran, once it has ended.
+	Took float64 `json:"took_seconds,omitempty"`
+	// ID is set only with ?newest=true. It names the element, of the task or of a retry, that the other fields
+	// are about. N is then 0 for a machine that only a retry has reached.
+	ID string `json:"id,omitempty"`
 }
 
 // Missing is a member that a task for all members could not reach.
@@ -393,6 +401,13 @@ type Task struct {
 	// WaitingCause classifies Waiting: held, no-member, not-its-turn, backoff, no-slot, no-memory, key, at-most
 	// or other.
 	WaitingCause core.Cause `json:"waiting_cause,omitempty"`
+	// From is as in Spec.
+	From []string `json:"from,omitempty"`
+	// RetryOf is the task that this one, or the task of this element, repeats.
+	RetryOf string `json:"retry_of,omitempty"`
+	// RetriedAs lists the later retries that its owner or an administrator has asked for, the oldest first.
+	// Only GET /v1/tasks/ID tells it.
+	RetriedAs []Retry `json:"retried_as,omitempty"`
 	// Transfer names the transfer of files for which the task or one of its elements waits.
 	Transfer string `json:"transfer,omitempty"`
 	// KeyHolder is the task that holds the exclusive key for which this one waits.
@@ -437,6 +452,12 @@ type Task struct {
 	ElementResults *ElementResults `json:"element_results,omitempty"`
 	// ElementPage is absent unless the request has limited the elements.
 	ElementPage *ElementPage `json:"element_page,omitempty"`
+}
+
+// Retry is a task or an element that repeats another.
+type Retry struct {
+	ID     string `json:"id"`
+	Status string `json:"status"`
 }
 
 // Output is the shape hb.output/1: a piece of a task's output. The last line of the stream

@@ -57,10 +57,19 @@ func LeadsOut(name, target string) bool {
 // A name that is taken is the bundle's fault, which another try would not cure.
 func failed(doing, name string, err error) error {
 	if errors.Is(err, fs.ErrExist) {
-		return core.Faultf(core.CodeBadInput, "two files would get the same name, %s", name)
+		return nameTaken{core.Faultf(core.CodeBadInput, "two files would get the same name, %s", name), name}
 	}
 	return core.Faultf(core.CodeIO, "cannot %s %s: %v", doing, name, cause(err))
 }
+
+// nameTaken is the fault for a name that exists already.
+type nameTaken struct {
+	*core.Fault
+	name string
+}
+
+// Unwrap returns the fault.
+func (e nameTaken) Unwrap() error { return e.Fault }
 
 // cause takes the path off an error.
 func cause(err error) error {

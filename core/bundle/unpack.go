@@ -45,18 +45,12 @@ type Unpacker struct {
 
 // Unpack is like the function Unpack.
 func (o Unpacker) Unpack(r io.Reader, into *os.Root) error {
-	u := unpacker{Unpacker: o, into: into, made: map[string]directory{".": {}}}
-	defer u.leave()
-	offset, err := u.replay()
-	if err != nil {
+	m := o.NewMerger(into)
+	defer m.Close()
+	if err := m.Unpack(r); err != nil {
 		return err
 	}
-	in := newStream(r)
-	_ = in.skip(offset) // the stream remembers the error
-	if err := walkStream(in, u.entry, nil); err != nil {
-		return err
-	}
-	return u.finish()
+	return m.Finish()
 }
 
 // Contents writes what is in the only file of a bundle, its holes as zeros.

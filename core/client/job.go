@@ -112,7 +112,10 @@ func (j *Job) Prepare() error {
 	if err := j.prepareEnvironment(); err != nil {
 		return err
 	}
-	j.OwnDirectory = j.OwnDirectory || len(j.Fetch.Rules) > 0
+	j.OwnDirectory = j.OwnDirectory || len(j.Fetch.Rules)+len(j.Spec.From) > 0
+	if err := j.checkSources(); err != nil {
+		return err
+	}
 	if err := j.prepareFiles(); err != nil {
 		return err
 	}

@@ -31,6 +31,12 @@ type Part struct {
 	line  string // overrides the result of identity
 }
 
+// Task returns the ID of the part's task.
+func (p Part) Task() string {
+	id, _, _ := strings.Cut(p.ID, ".")
+	return id
+}
+
 // identity returns a name for the part's work that is the same in all retries of its task.
 func (p Part) identity() string {
 	switch {
@@ -120,7 +126,7 @@ func partsOf(task *api.Task, o DownloadOptions) ([]Part, error) {
 	parts := make([]Part, len(elements))
 	for i, e := range elements {
 		p := whole
-		p.ID, p.N, p.Status = fmt.Sprint(parent, ".", e.N), e.N, e.Status
+		p.ID, p.N, p.Status = cmp.Or(e.ID, fmt.Sprint(parent, ".", e.N)), e.N, e.Status
 		p.line = elementIdentity(task, e)
 		p.Element.Item.N = cmp.Or(e.ItemN, e.N)
 		p.Element.Worker = p.Element.Worker || e.Worker
@@ -132,7 +138,7 @@ func partsOf(task *api.Task, o DownloadOptions) ([]Part, error) {
 		}
 		switch {
 		case !api.IsFinal(e.Status) && (marked || e.Status == api.Queued):
-			p.fault = core.Faultf(core.CodeBusy, "it has not ended: it is %s", e.Status).WithHint("hb task wait %s", parent)
+			p.fault = core.Faultf(core.CodeBusy, "it has not ended: it is %s", e.Status).WithHint("hb task wait %s", p.Task())
 		case marked && strings.ContainsRune(p.Label(), utf8.RuneError): // which stands for bytes that are not known here
 			p.fault = core.Faultf(core.CodeBadInput, "this line is not UTF-8, so hb fetch does not know its file").WithHint("hb fetch %s . gets all files of the line", p.ID)
 		}

@@ -9,9 +9,11 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"hb/core"
 	"hb/core/api"
 	"hb/core/bundle"
 	"hb/core/fetch"
+	"hb/core/items"
 )
 
 // FetchPlan returns the job's plan as Spec.Fetch stores it, once the job is uploaded; nil if the
@@ -25,10 +27,29 @@ func (j *Job) FetchPlan() *api.FetchPlan {
 	for _, rule := range j.Fetch.Rules {
 		words = append(words, rule.String())
 	}
-	if len(words) > 0 && utf8.ValidString(strings.Join(slices.Concat(words, j.Fetch.Exclude), " ")) {
+	if len(words)+len(j.Spec.From) > 0 && utf8.ValidString(strings.Join(slices.Concat(words, j.Fetch.Exclude), " ")) {
 		stored.Paths, stored.Exclude = words, j.Fetch.Exclude
 	}
 	return stored
+}
+
+// checkSources returns an error if the PATH of a source is not valid, or becomes invalid for a line.
+func (j *Job) checkSources() error {
+	for _, word := range j.Spec.From {
+		if !utf8.ValidString(word) {
+			return core.Faultf(core.CodeUsage, "--from %q: the path must be UTF-8", word).WithHint("a pattern can stand for the other bytes")
+		}
+		_, path, _ := strings.Cut(word, ":")
+		if !items.Marked(path) {
+			continue
+		}
+		for n := range j.Lines {
+			if err := fetch.CheckSource(path, j.Line(uint32(n+1))); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 // elements yields the job's lines, or else one element that stands for all others.

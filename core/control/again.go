@@ -10,88 +10,117 @@ import (
 	"hb/core/consensus/ledger"
 	"hb/core/items"
 	"hb/core/node/tasks"
+	"hb/core/tasks/lineage"
 	"hb/core/wire"
 )
 
-// onlyFailed makes of a task that has ended one of what has failed of it: of an array, or of
-// lines, the elements that did not succeed, by their numbers, and those that were never begun;
-// of a task for all members those where it failed, and those that it did not reach. What may
-// run still is left out. The elements that want names count as failed; without want.Failed no
-// others do.
-func (s server) onlyFailed(ctx context.Context, t *wire.Task, want api.RetryBody) (*wire.Spec, error) {
-	id := core.TaskID(t.Id)
-	spec, fault := tasks.RetrySpec(t)
-	if fault != nil {
-		return nil, fault
+// This file makes the spec of a retry that repeats only a part of a task.
+
+// partOf returns the spec of a retry of the elements that want names, and with want.Failed of all that has
+// neither succeeded in the task or in its retries, nor is being repeated. It leaves out what may still run. If
+// nothing remains but what is being repeated, it returns that retry instead.
+func (p *retryPlan) partOf(f family, want api.RetryBody) (spec *wire.Spec, open *wire.Task, err error) {
+	t := f.named
+	if _, fault := tasks.RetrySpec(t); fault != nil {
+		return nil, nil, fault
 	}
-	if spec.Drains() && callerOf(ctx).Right < Admin {
-		return nil, core.Faultf(core.CodeDenied, "task %v drains members: only administrators may run it", id)
+	if want.Repetition && t.Spec.Array == 0 {
+		return nil, nil, core.Faultf(core.CodeUsage, "repetition is only for the elements of a list or an array")
 	}
-	named := map[uint32]bool{}
-	for _, n := range want.Elements {
-		if named[n] = true; n == 0 || n > t.Elements {
-			return nil, core.Faultf(core.CodeUnheard, "task %v has no element %d", id, n)
-		}
-	}
-	if want.Repetition && spec.Array == 0 {
-		return nil, core.Faultf(core.CodeUsage, "repetition is only for the elements of a list or an array")
-	}
-	if spec.Array == 0 && !spec.All {
-		if hasSucceeded(t) || mayRun(t) {
-			return nil, nothingFailed(t, hasSucceeded(t))
-		}
-		spec.Avoid = s.toAvoid(ctx, t, nil)
-		return spec, nil
-	}
-	v, err := one[tasks.ListView](ctx, s, tasks.ListElements{Task: id})
+	isNamed, err := p.named(t, want.Elements)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	var again []*wire.Task
-	for _, e := range v.Tasks {
-		if (named[e.N] || want.Failed && !hasSucceeded(e)) && !mayRun(e) {
-			again = append(again, e)
+	units, err := p.units(f)
+	if err != nil {
+		return nil, nil, err
+	}
+	var again []lineage.Unit
+	for _, u := range units {
+		state := u.Standing().State
+		hasFailed := state == lineage.Failed || state == lineage.Skipped
+		if want.Failed && hasFailed || isNamed(u) && state != lineage.Unknown {
+			again = append(again, u)
 		}
 	}
-	if spec.All {
-		listed := spec.Among
-		spec.Among = nil
-		unsure := map[uint64]bool{} // the machines on which a step may still run
-		for _, e := range v.Tasks {
-			unsure[e.Target] = unsure[e.Target] || mayRun(e) && !ledger.IsCheck(e) && !ledger.Reboots(e)
+	if len(again) == 0 {
+		open, err = nothingToRepeat(f, units, want)
+		return nil, open, err
+	}
+	spec, err = p.specFor(t, again)
+	switch {
+	case err != nil:
+	case want.Repetition:
+		spec.Repetition = true
+		spec.Avoid = lastMachines(newestRecords(again))
+	case want.Failed:
+		spec.Avoid = p.avoidedBy(t, units)
+	}
+	return spec, nil, err
+}
+
+// named returns a function that reports whether a unit has one of the given elements of t.
+func (p *retryPlan) named(t *wire.Task, numbers []uint32) (func(lineage.Unit) bool, error) {
+	named, machines := map[uint32]bool{}, map[core.NodeID]bool{}
+	for _, n := range numbers {
+		if n == 0 || n > max(t.Elements, t.Spec.Array) {
+			return nil, core.Faultf(core.CodeUnheard, "task %s has no element %d", ledger.Name(t), n)
 		}
-		for _, e := range again {
-			if !unsure[e.Target] {
-				spec.Among = append(spec.Among, e.Target)
+		named[n] = true
+		if t.Spec.All { // it may be any step on its machine
+			step, err := p.task(ledger.ElementID(core.TaskID(t.Id), n))
+			if err != nil {
+				return nil, err
 			}
+			machines[core.NodeID(step.Target)] = true
 		}
-		for _, m := range t.Missing {
-			if want.Failed && m.Why != ledger.StillBusy {
-				spec.Among = append(spec.Among, m.Node)
-			}
-		}
-		if len(spec.Among) == 0 {
-			return nil, nothingFailed(t, !slices.ContainsFunc(v.Tasks, mayRun))
-		}
-		// The machines that were missing regain their places in the list of --on.
-		slices.SortStableFunc(spec.Among, func(a, b uint64) int { return slices.Index(listed, a) - slices.Index(listed, b) })
+	}
+	return func(u lineage.Unit) bool { return named[u.N] || machines[u.Machine] }, nil
+}
+
+// specFor returns the spec of a retry of some units of t.
+func (p *retryPlan) specFor(t *wire.Task, units []lineage.Unit) (*wire.Spec, error) {
+	spec, fault := tasks.RetrySpec(t)
+	switch {
+	case fault != nil:
+		return nil, fault
+	case spec.Drains() && !isAdmin(p.ctx):
+		return nil, core.Faultf(core.CodeDenied, "task %s drains members: only administrators may run it", ledger.Name(t))
+	case spec.Array > 0:
+		return spec, p.onlyItems(p.ctx, spec, units)
+	case units[0].Machine == 0:
 		return spec, nil
 	}
-	begun := uint32(len(v.Tasks))
-	if !want.Failed {
-		begun = spec.Array
+	listed := spec.Among
+	spec.Among = nil
+	for _, u := range units {
+		spec.Among = append(spec.Among, uint64(u.Machine))
 	}
-	if len(again) == 0 && begun == spec.Array {
-		return nil, nothingFailed(t, !slices.ContainsFunc(v.Tasks, mayRun))
+	// The machines that were missing regain their places in the list of --on.
+	slices.SortStableFunc(spec.Among, func(a, b uint64) int { return slices.Index(listed, a) - slices.Index(listed, b) })
+	return spec, nil
+}
+
+// avoidedBy returns the members that a retry of the failed units of t should avoid.
+func (p *retryPlan) avoidedBy(t *wire.Task, units []lineage.Unit) []uint64 {
+	records := newestRecords(units)
+	switch {
+	case t.Spec.All:
+		return nil
+	case t.Spec.Array == 0:
+		return p.toAvoid(p.ctx, records[0], nil)
 	}
-	if want.Failed {
-		spec.Avoid = s.toAvoid(ctx, t, v.Tasks)
+	return p.toAvoid(p.ctx, t, records)
+}
+
+// newestRecords returns the record of the newest result of each unit that has one.
+func newestRecords(units []lineage.Unit) (records []*wire.Task) {
+	for _, u := range units {
+		if record := u.Result().Record; record != nil {
+			records = append(records, record)
+		}
 	}
-	if want.Repetition {
-		spec.Repetition = true
-		spec.Avoid = lastMachines(again)
-	}
-	return spec, onlyItems(ctx, s.backend, spec, again, begun)
+	return records
 }
 
 // lastMachines returns the machines on which elements have last run, as many as a task can avoid.
@@ -107,75 +136,53 @@ func lastMachines(elements []*wire.Task) []uint64 {
 	return ids[:min(len(ids), ledger.MaxAvoided)]
 }
 
-// nothingFailed says of a task why none of it is run again.
-func nothingFailed(t *wire.Task, succeeded bool) *core.Fault {
-	id := core.TaskID(t.Id)
-	if succeeded {
-		return core.Faultf(core.CodeNo, "no part of task %v has failed, so there is nothing to repeat", id)
+// nothingToRepeat returns the retry that is repeating the rest of a task, or else the reason why none of
+// the task's units is run again.
+func nothingToRepeat(f family, units []lineage.Unit, want api.RetryBody) (*wire.Task, error) {
+	id := ledger.Name(f.named)
+	var open []*wire.Task
+	for _, u := range units {
+		switch try := u.Standing(); {
+		case try.State == lineage.Unknown && f.named.Spec.Drains(): // a rolling run cannot start over
+			return nil, mayStillRun(id).WithHint("hb task show %s names that member", ledger.Name(try.Task))
+		case try.State == lineage.Unknown:
+			return nil, mayStillRun(id).WithHint("hb task retry %s runs all of it again", id)
+		case try.State == lineage.Open && !slices.Contains(open, try.Task):
+			open = append(open, try.Task)
+		}
 	}
-	fault := core.Faultf(core.CodeNo, "the unfinished parts of task %v may still run on a lost member", id)
-	if t.Spec.Drains() { // a rolling run cannot start over
-		return fault.WithHint("hb task show %v names that member", id)
+	switch {
+	case len(open) == 1 && want.Change == nil:
+		return open[0], nil
+	case len(open) > 0: // one ID would not say when all is done, or would not have the new options
+		return nil, core.Faultf(core.CodeNo, "all that has failed of task %s is being repeated already", id).WithHint("hb task show %s lists its retries", id)
+	case len(f.retries) > 0 && f.named.Status != ledger.Succeeded:
+		return nil, core.Faultf(core.CodeNo, "all that has failed of task %s has succeeded in a retry, so there is nothing to repeat", id).
+			WithHint("hb task show %s lists its retries", id)
 	}
-	return fault.WithHint("hb task retry %v runs all of it again", id)
+	return nil, core.Faultf(core.CodeNo, "no part of task %s has failed, so there is nothing to repeat", id)
 }
 
-// mayRun reports whether nobody knows that a task runs no more: it must not run twice, and was
-// taken from a member that was lost and has not told since how it ended.
-func mayRun(t *wire.Task) bool {
-	if lastResult(t) != nil {
-		return false
-	}
-	n := len(t.Attempts)
-	if t.Spec.GetExec() || ledger.ReasonCause(t) == core.CauseSkipped {
-		return t.Status == ledger.Unknown // other attempts without a result never started
-	}
-	return t.Status == ledger.Unknown || t.Spec.GetOnce() && n > 0 && t.Attempts[n-1].Outcome == ledger.Requeued
+func mayStillRun(id string) *core.Fault {
+	return core.Faultf(core.CodeNo, "the unfinished parts of task %s may still run on a lost member", id)
 }
 
-// hasSucceeded reports whether a task has, also if its member could tell only after the task was
-// given up as unknown.
-func hasSucceeded(t *wire.Task) bool {
-	return t.Status == ledger.Succeeded || t.Status == ledger.Unknown && lastResult(t).Good()
-}
-
-// lastResult is that of the last attempt; nil: its member has not told any.
-func lastResult(t *wire.Task) *wire.Result {
-	if n := len(t.Attempts); n > 0 {
-		return t.Attempts[n-1].Result
-	}
-	return nil
-}
-
-// onlyItems gives an array the items of some of its elements, and of all from the first that
-// was never begun.
-func onlyItems(ctx context.Context, b Backend, spec *wire.Spec, some []*wire.Task, begun uint32) error {
-	f, is := b.(Files)
-	if !is {
+// onlyItems gives a list or an array only the items of some units.
+func (s server) onlyItems(ctx context.Context, spec *wire.Spec, units []lineage.Unit) error {
+	f, ok := s.backend.(Files)
+	if !ok {
 		return errKeepsNone
 	}
-	all := &items.List{}
+	only := &items.List{Common: spec.Files.GetSize()}
 	if spec.Items != nil {
-		var err error
-		if all, err = f.Items(ctx, spec.Items); err != nil {
+		all, err := f.Items(ctx, spec.Items)
+		if err != nil {
 			return err
 		}
-	} else if spec.Files != nil {
-		all.Common = spec.Files.Size
+		only.Common = all.Common
 	}
-	only := &items.List{Common: all.Common}
-	add := func(n uint32) {
-		i, is := all.At(n)
-		if !is {
-			i = items.Item{N: n}
-		}
-		only.Add(i)
-	}
-	for _, e := range some {
-		add(e.N)
-	}
-	for n := begun + 1; n <= spec.Array; n++ {
-		add(n)
+	for _, u := range units {
+		only.Add(u.Item)
 	}
 	packed := only.Bytes()
 	kept, err := f.Keep(bytes.NewReader(packed), int64(len(packed)))
@@ -186,5 +193,8 @@ func onlyItems(ctx context.Context, b Backend, spec *wire.Spec, some []*wire.Tas
 		spec.MaxFailures = int32(ledger.FailureLimit(spec)) // its default changes with Items
 	}
 	spec.Items, spec.Array = kept, uint32(only.Len())
+	if len(spec.LineWeights) > 0 || spec.LineSizes != nil {
+		s.weighLines(ctx, spec)
+	}
 	return nil
 }

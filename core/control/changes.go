@@ -13,6 +13,7 @@ import (
 	"hb/core/api"
 	"hb/core/consensus/ledger"
 	"hb/core/node/tasks"
+	"hb/core/tasks/lineage"
 	"hb/core/wire"
 )
 
@@ -217,7 +218,7 @@ func (s server) elementChanges(ctx context.Context, good, t *wire.Task) ([]api.D
 		if err != nil {
 			return nil, err
 		}
-		failed = slices.DeleteFunc(slices.Clone(v.Tasks), func(e *wire.Task) bool { return hasSucceeded(e) || machineOf(e) == 0 })
+		failed = slices.DeleteFunc(slices.Clone(v.Tasks), func(e *wire.Task) bool { return lineage.HasSucceeded(e) || machineOf(e) == 0 })
 	}
 	before, err := one[tasks.ListView](ctx, s, tasks.ListElements{Task: core.TaskID(good.Id)})
 	if err != nil {

@@ -199,6 +199,8 @@ func example(r node.Request) []node.Reply {
 		return last(tasks.Submitted{Task: q.Task, Index: 30, Node: 2, Name: "b"})
 	case tasks.Get, tasks.Delete, tasks.Wait, tasks.Cancel:
 		return last(exampleTask())
+	case tasks.ListRetries:
+		return last(tasks.ListView{})
 	case tasks.List:
 		queued := core.MintTaskID(noon/1_000_000, [10]byte{9})
 		return last(tasks.ListView{Tasks: []*wire.Task{exampleTask(), {Id: queued[:], Status: "queued", Spec: &wire.Spec{Name: "true", Argv: []string{"true"}}, SubmittedNanos: noon}}})

@@ -46,6 +46,8 @@ type FileQuery struct {
 	Skip bool // as in bundle.Results
 	// Damaged asks for the files even if a power cut may have damaged them.
 	Damaged bool
+	// Whole refuses a copy that may lack some of the files. It is not sent to other machines.
+	Whole bool
 	// Digest is the FilesDigest of the attempt's result, or 0. The node that has the record sets it.
 	// Only a machine with hb 0.12 checks its files against it.
 	Digest uint64

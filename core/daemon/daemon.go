@@ -20,6 +20,7 @@ import (
 	"hb/core/daemon/executor"
 	"hb/core/daemon/handover"
 	"hb/core/daemon/identity"
+	"hb/core/daemon/inputs"
 	"hb/core/daemon/policy"
 	"hb/core/daemon/results"
 	"hb/core/daemon/service"
@@ -63,6 +64,7 @@ type daemon struct {
 	accounts           *accounts.Service
 	results            *results.Keeper
 	handover           *handover.Service
+	inputs             *inputs.Service
 	tasks              *executor.Executor
 	problems           monitor.Monitor
 
@@ -102,6 +104,7 @@ func (d *daemon) run(ctx context.Context) *core.Fault {
 	d.Routes(calls)
 	d.results.Start(d.Manager, calls, d.tasks.Printed())
 	d.handover.Routes(calls)
+	d.inputs.Routes(calls)
 	d.accounts.Routes(calls)
 	if !d.credentials.IsWorker() {
 		d.group.Go(d.handover.Run)

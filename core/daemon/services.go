@@ -19,6 +19,7 @@ import (
 	"hb/core/daemon/executor"
 	"hb/core/daemon/handover"
 	"hb/core/daemon/identity"
+	"hb/core/daemon/inputs"
 	"hb/core/daemon/policy"
 	"hb/core/daemon/resources"
 	"hb/core/daemon/results"
@@ -185,6 +186,8 @@ func (d *daemon) openTasks(id core.NodeID, journalDamaged bool) *core.Fault {
 	}
 	d.handover = handover.New(d.env(), results)
 	d.results.SetCopies(d.handover)
+	d.inputs = inputs.New(d.env(), inputs.Options{Worker: d.credentials.IsWorker(), Files: d.Manager, Left: d.handover.Left})
+	d.Inputs = d.inputs
 	d.tasks = executor.New(d.env(), executor.Options{
 		Runner: runnerlink.Options{DataDir: dir, Linger: lingering(o), Build: o.Version, Untuned: !tuned()},
 		Policy: *d.policy.Load(), Name: name, ID: id, JournalDamaged: journalDamaged, Noop: o.Nothing, Files: d.Manager, MakeRoom: d.results.MakeRoom,

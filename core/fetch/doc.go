@@ -1,6 +1,7 @@
 // Package fetch brings what tasks have left in their directories to the user's machine.
 //
 //	plan.go        where each result goes; pure
+//	catalog.go     what another task takes of them with --from; pure
 //	decide.go      whether it may replace the file that is there; pure
 //	moved.go       whether that file has come there with a directory or link
 //	session.go     one run of a command that fetches: asks for results, and tells the user

@@ -18,7 +18,7 @@ func TestWhatNobodyMayRunIsRefusedHoweverItIsAskedFor(t *testing.T) {
 		return &wire.Spec{Name: "true", Argv: []string{"true"}, Where: where}
 	}
 	here := spec("disk=big", "zone!=a")
-	first := s.one(tasks.Submit{Task: core.TaskID{1}, Spec: here}).(tasks.Submitted).Task
+	s.one(tasks.Submit{Task: core.TaskID{1}, Spec: here})
 	s.until("has the task", func() bool { return len(s.execs) == 1 })
 	s.ended(&wire.Result{})
 	schedule := &wire.Schedule{Name: "x", Cron: "0 0 * * *", Overlap: ledger.OverlapAllow, CatchUp: ledger.CatchUpOnce, Spec: here}
@@ -30,7 +30,6 @@ func TestWhatNobodyMayRunIsRefusedHoweverItIsAskedFor(t *testing.T) {
 	by := core.TaskID{2}
 	s.fault(tasks.Submit{Task: by, Spec: here}, core.CodeDenied)
 	s.fault(tasks.Explain{Spec: here}, core.CodeDenied)
-	s.fault(tasks.Retry{Task: first, As: by}, core.CodeDenied)
 	s.fault(tasks.ChangeSchedule{Command: &wire.Command{Body: &wire.Command_SetSchedule{SetSchedule: &wire.SetSchedule{Schedule: schedule, Replace: true}}}}, core.CodeDenied)
 	s.fault(tasks.ChangeSchedule{Command: &wire.Command{Body: &wire.Command_Fire{Fire: &wire.Fire{Name: "x", Task: by[:]}}}}, core.CodeDenied)
 	for on, code := range map[string]core.Code{"n9": core.CodeUnheard, "n1": core.CodeDenied, ledger.OnLeader: core.CodeDenied} {

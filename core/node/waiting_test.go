@@ -48,7 +48,7 @@ func allRequests(self core.NodeID) []Request {
 	return []Request{
 		status.GetMembers{Agreed: true}, status.Get{}, status.GetFigures{}, work.GetLoad{}, tasks.GetBlobs{}, status.GetLeader{}, tasks.Submit{Task: core.TaskID{2}, Spec: spec},
 		tasks.Get{Task: someTask}, tasks.Wait{Task: someTask}, tasks.ListElements{Task: someTask}, tasks.ListStarted{Task: stuckArray, Elements: []uint32{3}}, tasks.ListEnded{Task: someTask}, tasks.List{}, tasks.GetRetention{}, tasks.Delete{Task: someTask}, tasks.Cancel{Task: someTask},
-		tasks.Retry{Task: someTask, As: core.TaskID{3}}, work.GetRuns{Tasks: []core.TaskID{someTask}}, tasks.Explain{Spec: spec},
+		work.GetRuns{Tasks: []core.TaskID{someTask}}, tasks.Explain{Spec: spec},
 		tasks.ListSchedules{Name: "nightly"}, tasks.ChangeSchedule{Command: &wire.Command{Body: &wire.Command_SetSchedule{SetSchedule: &wire.SetSchedule{Schedule: schedule}}}},
 		lifecycle.Drain{Node: self, On: true, Wait: true, KillAfter: -1}, tasks.FollowOutput{Task: someTask, Follow: true},
 		AppendNote{Text: []byte("x")}, status.FollowLog{Follow: true}, status.FollowEvents{Follow: true}, status.Await{Conditions: []Condition{{Kind: "members", N: 99}}},

@@ -104,13 +104,8 @@ func TestATaskIsTriedAgainUnderAnotherID(t *testing.T) {
 	w := startCluster(t, 15, 3)
 	id, c := w.Submit(0, Work, "50ms", "exit=3")
 	answer[tasks.Submitted](t, w, c)
-	early := w.Ask(1, tasks.Retry{Task: id, As: w.mintTask()})
-	until(t, w, 5*time.Second, func() bool { return early.Done })
-	if early.Fault() == nil {
-		t.Fatal("a task that has not ended was retried")
-	}
 	ends(t, w, 10*time.Second, ledger.Failed, id)
-	again := answer[tasks.Submitted](t, w, w.Ask(1, tasks.Retry{Task: id, As: w.mintTask()}))
+	again := answer[tasks.Submitted](t, w, w.Ask(1, w.retry(id)))
 	if again.Task == id {
 		t.Fatal("it is the same")
 	}

@@ -140,7 +140,7 @@ func (o *operator) changes() []func(*host) node.Request {
 		}}}),
 		always(node.SetTags{Set: map[string]string{"shift": string(token)}}),
 		always(admission.ChangeToken{Command: &wire.Command{Body: &wire.Command_CreateToken{CreateToken: create}}}),
-		func(*host) node.Request { return tasks.Retry{Task: o.task(), As: o.w.mintTask()} },
+		func(*host) node.Request { return o.w.retry(o.task()) },
 		func(h *host) node.Request { return node.Moved{Addr: h.addr} },
 		func(*host) node.Request { return node.GetFound{} },
 		func(h *host) node.Request { return admission.Certified{Until: h.until} },
@@ -158,6 +158,22 @@ func (o *operator) task() core.TaskID {
 		return core.TaskID{1}
 	}
 	return tasks[o.luck.IntN(len(tasks))]
+}
+
+// retry returns the request that submits a task again. If that is not possible, it only asks for the task.
+func (w *World) retry(id core.TaskID) node.Request {
+	as := w.mintTask()
+	t := w.Task(id)
+	if t == nil {
+		return tasks.Get{Task: id}
+	}
+	spec, fault := tasks.WholeRetrySpec(t)
+	if fault != nil {
+		return tasks.Get{Task: id}
+	}
+	original := ledger.OriginalOf(t)
+	spec.Retry = &wire.Retry{Of: t.Id, Original: original[:], ByOwnerOrAdmin: true}
+	return tasks.Submit{Task: as, Spec: spec, Schedule: t.Schedule, NameGiven: t.NameGiven}
 }
 
 // member returns a member, or an unknown ID while there is none.

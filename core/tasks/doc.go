@@ -5,6 +5,7 @@
 //	exclude     which members fail a job
 //	timetable   which schedules are due
 //	rolling     whose turn is next in a run over all members
+//	lineage     what has become of a task's work in its retries
 //	runner      the life of the tasks on one machine
 //	supervise   how long their processes may run, with or without a daemon
 //	runnerd     the process that starts tasks, keeps their output and outlives the daemon

@@ -34,7 +34,7 @@ func allowedSideways() []sideways {
 		base      = "node/cluster node/requests node/commit"
 		parts     = "node/keys node/admission node/probe node/values node/replicas node/locks node/tasks node/work node/workers node/turns node/paths node/presence node/fitness node/lifecycle node/status"
 		subjects  = "commands/tasks commands/host commands/cluster commands/maintain commands/inspect commands/values commands/locks commands/demo"
-		services  = "daemon/access daemon/accounts daemon/disk daemon/executor daemon/handover daemon/identity daemon/policy daemon/results daemon/transport daemon/workerlink"
+		services  = "daemon/access daemon/accounts daemon/disk daemon/executor daemon/handover daemon/identity daemon/inputs daemon/policy daemon/results daemon/transport daemon/workerlink"
 		placing   = "tasks/dispatch/gate tasks/dispatch/grants tasks/dispatch/place tasks/dispatch/queue"
 		taskFacts = "tasks/dispatch/task tasks/dispatch/fleet"
 		output    = "commands/console commands/render"
@@ -63,6 +63,7 @@ func allowedSideways() []sideways {
 		{"tasks/dispatch " + taskFacts + " tasks/dispatch/queue tasks/dispatch/place", "tasks/estimate tasks/exclude", "they hold what it learns from results"},
 		{"tasks/dispatch/fleet", "tasks/dispatch/task", "it counts what tasks claim"},
 		{placing + " " + taskFacts, "consensus/ledger consensus/ledger/authority consensus/ledger/directory", "they read the ledger"},
+		{"tasks/lineage", "consensus/ledger", "it reads the records of tasks"},
 		{"tasks/runner", "consensus/ledger", "it asks what the record of a task will hold"},
 		{"tasks/dispatch tasks/timetable tasks/rolling locks/lock consensus/events", "consensus/ledger consensus/ledger/directory consensus/ledger/locktable", "they read the ledger"},
 
@@ -96,7 +97,7 @@ func allowedSideways() []sideways {
 		{"client", "api locks/lease config/paths", "it uses those types, holds locks and finds the socket"},
 		{"client/clienttest", "client", "it returns one for each node"},
 		{"control", "api client", "it serves those types, and keeps aliases for older importers"},
-		{"daemon/accounts daemon/executor daemon/handover daemon/results", "daemon/taskfiles", "it has the files of tasks, and calls other members"},
+		{"daemon/accounts daemon/executor daemon/handover daemon/inputs daemon/results", "daemon/taskfiles", "it has the files of tasks, and calls other members"},
 		{services + " daemon/service/servicetest", "daemon/service", "a service sees the base package, and no other service"},
 		{"daemon/executor", "daemon/policy", "it runs only what that allows"},
 

@@ -68,6 +68,7 @@ func Logs(ctx context.Context, c *console.Console, cl *client.Client, id string,
 	if err == nil {
 		r.idle.stop()
 		r.noteUnreadAttempts(ctx, record)
+		noteRetry(c, record)
 	}
 	if err == nil && end.Incomplete && r.diverged {
 		return divergedError(task.ID)
@@ -76,6 +77,14 @@ func Logs(ctx context.Context, c *console.Console, cl *client.Client, id string,
 		return core.Faultf(core.CodeTaskLost, "some of the output of task %s is missing here", task.ID)
 	}
 	return r.withGarbled(err)
+}
+
+// noteRetry names the newest retry of a task, if it has one.
+func noteRetry(c *console.Console, t *api.Task) {
+	if n := len(t.RetriedAs); n > 0 {
+		retry := t.RetriedAs[n-1]
+		c.Notef("hb: task %s was retried as %s (%s), whose output is not shown here\nhint: hb logs %[2]s", t.ID, retry.ID, retry.Status)
+	}
 }
 
 // findRecord returns the record of a task, and the context in which to read its output. A task that has ended

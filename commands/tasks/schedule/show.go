@@ -134,14 +134,11 @@ func (c *Command) printRuns(runs []api.ScheduleRun) error {
 	}
 	t := &render.Table{Header: []string{"TASK", "ENDED", "STATUS", "EXIT", "NODE", "TOOK"}, Drop: []string{"TOOK", "EXIT", "ENDED"}, Paint: "STATUS"}
 	for _, r := range slices.Backward(runs) {
-		exit, took := "", time.Duration(r.Took*float64(time.Second))
+		exit := ""
 		if r.Exit != 0 && r.Reason == "" || r.Status == api.Succeeded {
 			exit = strconv.Itoa(r.Exit)
 		}
-		if took = took.Round(time.Millisecond); took >= time.Minute {
-			took = took.Round(time.Second)
-		}
-		t.Rows = append(t.Rows, []string{r.Task, c.Time(r.At), r.Status, exit, render.Text(r.Node), core.FormatDuration(took)})
+		t.Rows = append(t.Rows, []string{r.Task, c.Time(r.At), r.Status, exit, render.Text(r.Node), render.RunTime(r.Took)})
 	}
 	if _, err := fmt.Fprintln(c.Stdout); err != nil {
 		return err

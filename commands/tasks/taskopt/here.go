@@ -37,6 +37,8 @@ func (o *Options) Inherit() error {
 		return call.Usagef("--here is for a command or a script, not for the task %s of hb.toml", o.Defined).WithHint("put a command after --")
 	case o.AllEnv && o.Defined != "":
 		return call.Usagef("--all-env is for a command or a script, not for the task %s of hb.toml", o.Defined).WithHint("put a command after --")
+	case o.Here && len(o.From) > 0:
+		return call.Usagef("--here uses a shared directory, but a task with --from runs in a directory of its own").WithHint("in a shared directory, --after is enough")
 	case o.Here && len(o.Send)+len(o.Fetch) > 0:
 		return call.Usagef("--here uses a shared directory, but a task with --send or --fetch runs in a directory of its own")
 	case strings.HasPrefix(o.Cwd, "~"):

@@ -3,6 +3,7 @@ package taskopt
 import (
 	"cmp"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -19,7 +20,7 @@ import (
 // empty list of lines is returned unprepared.
 func (o *Options) Job(c *console.Console) (_ *client.Job, err error) {
 	o.On = hostlist.Clean(o.On)
-	job := &client.Job{Spec: o.Spec, Script: o.Script, OwnDirectory: len(o.Send)+len(o.Fetch) > 0}
+	job := &client.Job{Spec: o.Spec, Script: o.Script, OwnDirectory: len(o.Send)+len(o.Fetch)+len(o.From) > 0}
 	spec := &job.Spec
 	if o.AllEnv {
 		job.Environment = callerEnvironment()
@@ -64,7 +65,10 @@ func (o *Options) Job(c *console.Console) (_ *client.Job, err error) {
 // readOrder splits the lists of tasks that spec waits for.
 func (o *Options) readOrder(spec *api.Spec) error {
 	spec.After, spec.AfterEnded = call.SplitLists(o.After), call.SplitLists(o.AfterEnded)
+	lacksID := func(word string) bool { return word == "" || word[0] == ':' }
 	switch {
+	case slices.ContainsFunc(spec.From, lacksID):
+		return call.Usagef("--from has no ID").WithHint("if the ID comes from a variable, the submit that was to set it may have failed, or had no lines")
 	case o.Given["after"] && len(spec.After) == 0:
 		return call.Usagef("--after has no ID").WithHint("leave the flag out, or name a task")
 	case o.Given["after-ended"] && len(spec.AfterEnded) == 0:
@@ -98,6 +102,8 @@ func (o *Options) readCommand(job *client.Job) error {
 	switch {
 	case spec.Cwd != "" && !filepath.IsAbs(spec.Cwd):
 		return call.Usagef("--cwd %s: must be an absolute path on the member that runs the task", spec.Cwd)
+	case spec.Cwd != "" && len(spec.From) > 0:
+		return call.Usagef("--cwd %s: a task with --from runs in a directory of its own", spec.Cwd)
 	case spec.Cwd != "" && job.OwnDirectory:
 		return call.Usagef("--cwd %s: a task with --send or --fetch runs in a directory of its own", spec.Cwd)
 	case spec.Once && spec.Retries > 0:

@@ -67,7 +67,7 @@ func TaskFacts(t *api.Task, formatTime func(*time.Time) string) (waitsFor, other
 	for _, s := range settings(specOf(t), func(p places) int { return p.task }) {
 		fact := s.fact(" ", func(seconds float64) string { return fmt.Sprintf("%gs", seconds) })
 		switch s.Name {
-		case "after", "after-ended":
+		case "after", "from", "after-ended":
 			waitsFor = append(waitsFor, fact)
 		case "at":
 			waitsFor = append(waitsFor, [2]string{"at", formatTime(t.At)})

@@ -138,6 +138,8 @@ func (o *Options) table() []group {
 				usage: "give it hb's standard input"},
 			{name: "send", field: &o.Send, in: common, keepSpace: true,
 				usage: "run it in a new directory with a copy of `FILE[:NAME]`, a file or directory; may be repeated"},
+			{name: "from", field: &o.From, in: Run | Submit, keepSpace: true, shown: places{15, 0, 0},
+				usage: "start when the task `ID[:PATH]` has succeeded, in a new directory with its results, or only with PATH; may be repeated"},
 			{name: "fetch", field: &o.Fetch, in: common, keepSpace: true, shown: places{0, 233, 73}, stored: storedFetch,
 				usage: "run it in a new directory, and get `PATH[:TO]` from there when it ends, or later with hb fetch; may be repeated"},
 			{name: "exclude", field: &o.Exclude, in: Run | Submit, keepSpace: true,

@@ -9,6 +9,8 @@
 //	loss.go      how a file that was deleted or replaced is noticed
 //	tasks.go     the records of the tasks that have left the ledger; query.go reads them
 //	outlines.go  what is kept in memory to count and search the elements of a long list
+//	retries.go   the retries of a task
+//	spared.go    which tasks are kept beyond the usual rules
 //	expire.go    which records expire; shrink.go has which are deleted earlier for lack of room
 //	outputs.go   the same for what attempts have printed and left on this member
 //	complete.go  which records are missing; spans.go has its ranges of log indexes

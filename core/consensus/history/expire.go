@@ -10,7 +10,7 @@ import (
 
 // Expire deletes the records that have expired by the Unix time now, in nanoseconds, except for the
 // last runs that outlast their expiry. Applied is the index of the ledger that last is from.
-func (h *Tasks) Expire(now int64, applied uint64, last LastRuns) error {
+func (h *Tasks) Expire(now int64, applied uint64, last Spared) error {
 	h.expired.Store(now)
 	if err := h.change(func() error { return h.forgetThinned(now) }); err != nil {
 		return err
@@ -37,7 +37,7 @@ func (h *Tasks) Expire(now int64, applied uint64, last LastRuns) error {
 	return cmp.Or(err, failed, h.change(h.findOldest))
 }
 
-func (h *Tasks) expireRecord(r head, applied uint64, last LastRuns) error {
+func (h *Tasks) expireRecord(r head, applied uint64, last Spared) error {
 	t, err := r.task()
 	if err != nil {
 		return err
@@ -80,7 +80,7 @@ func (h *Tasks) delete(id core.TaskID) error {
 	if err != nil {
 		return err
 	}
-	expired := owner{task: id, expires: 1, written: true}
+	expired := owner{task: id, expires: deleted, written: true}
 	if err := cmp.Or(h.indexOutputs(t, expired), h.indexCopies(t, expired)); err != nil {
 		return err
 	}

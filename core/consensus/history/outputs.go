@@ -16,43 +16,10 @@ import (
 )
 
 const (
-	// KeptRuns is the number of a schedule's latest runs that are never evicted early.
-	KeptRuns = 3
 	// grace is how long an output does not give way unless the disk is about to be full: its
 	// reader may not have got to it yet.
 	grace = time.Hour
 )
-
-// LastRuns holds the tasks that are among the last KeptRuns of a schedule. For the very last, the value is
-// the default expiry, which does not apply to it. For the others it is 0.
-type LastRuns map[core.TaskID]int64
-
-// LastRunsOf returns the last runs of schedules.
-func LastRunsOf(schedules []*wire.Schedule) LastRuns {
-	last := LastRuns{}
-	for _, sc := range schedules {
-		for _, run := range append([]*wire.LastEnd{sc.Ended}, sc.Runs[max(0, len(sc.Runs)-KeptRuns):]...) {
-			if len(run.GetTask()) == len(core.TaskID{}) {
-				last[core.TaskID(run.Task)] = 0
-			}
-		}
-		if len(sc.Ended.GetTask()) == len(core.TaskID{}) && sc.Spec.GetKeepNanos() == 0 {
-			last[core.TaskID(sc.Ended.Task)] = sc.Ended.Nanos + int64(ledger.DefaultKeep)
-		}
-	}
-	return last
-}
-
-func (l LastRuns) has(id []byte) bool {
-	_, ok := l[core.TaskID(id)]
-	return ok
-}
-
-// Outlasts reports whether a task stays beyond its expiry, until the next run of its schedule has ended.
-// One whose expiry somebody has chosen, with keep or by deleting it, does not.
-func (l LastRuns) Outlasts(task core.TaskID, expires int64) bool {
-	return expires != 0 && l[task] == expires
-}
 
 // An Output is what an attempt that has ended left on this member: what it printed, and its
 // directory.
@@ -158,7 +125,7 @@ type Sweep struct {
 	// Records, Applied and Last are of the ledger.
 	Records ledger.View
 	Applied uint64
-	Last    LastRuns
+	Last    Spared
 	// Now is the Unix time in nanoseconds. If it is 0, nothing expires.
 	Now int64
 	// Keep is how long an output is kept whose expiry the log does not have.
@@ -229,7 +196,7 @@ func (s *Sweep) own(o *Output, by owner) {
 	mayBeLast := by.task != core.TaskID{} && o.Fence.Index() > s.Applied
 	if by.expires < s.Now && (mayBeLast || s.Last.Outlasts(by.task, by.expires)) {
 		o.expires = 1<<63 - 1
-		o.pinned = false // it gives way when the disk is short
+		o.pinned = s.Last[by.task] == needed // any other gives way when the disk is short
 	}
 }
 

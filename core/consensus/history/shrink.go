@@ -14,14 +14,14 @@ const CheckQuotaEvery = 256 << 10
 // A Quota limits the total size of the records.
 type Quota struct {
 	Bytes int64
-	Now   int64    // the time of the eviction, in Unix nanoseconds
-	Spare LastRuns // records that are never evicted
+	Now   int64  // the time of the eviction, in Unix nanoseconds
+	Spare Spared // records that are never evicted
 }
 
 // Shrink evicts records if their total size exceeds limit bytes. It evicts the oldest records of
 // the largest jobs until a tenth of the limit is free, and spares the last runs of schedules. It
 // returns the number of evicted records for each job.
-func (h *Tasks) Shrink(limit, now int64, last LastRuns) (dropped map[string]int64, err error) {
+func (h *Tasks) Shrink(limit, now int64, last Spared) (dropped map[string]int64, err error) {
 	h.shrinking.Lock()
 	defer h.shrinking.Unlock()
 	q := Quota{Bytes: Limit(limit), Now: now, Spare: last}

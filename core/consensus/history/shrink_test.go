@@ -96,7 +96,7 @@ func TestSparedRecordsAboveTheQuotaAreRarelyScanned(t *testing.T) {
 	const quota = 4 << 20
 	m := newMember(t)
 	ids, backlog := m.cancelLargeTasks(3000)
-	spare := LastRuns{}
+	spare := Spared{}
 	for _, id := range ids {
 		spare[id] = 0
 	}

@@ -24,6 +24,7 @@ const (
 	idsBucket     Bucket = "ids"      // task ID → key
 	expiryBucket  Bucket = "expiry"   // time, key → nothing
 	blobsBucket   Bucket = "blobs"    // blob ID, key → nothing
+	retriesBucket Bucket = "retries"  // ID of the original, key → nothing
 	outputsBucket Bucket = "attempts" // fence → Owner, of this member's attempts that left something
 	derived       Bucket = "derived"  // summaryKey → Summary
 
@@ -357,6 +358,9 @@ func (h *Tasks) index(r head, b *Batch) error {
 	for id := range ledger.BlobsOf(t.Spec) {
 		b.Put(blobsBucket, slices.Concat(id, r.key), nil)
 	}
+	if retry := t.Spec.Retry; retry != nil {
+		b.Put(retriesBucket, slices.Concat(retry.Original, r.key), nil)
+	}
 	h.summary.Records += 1 + int64(t.Elements)
 	h.summary.Bytes += r.size()
 	h.summary.Since = min(r.submitted(), cmp.Or(h.summary.Since, r.submitted()))
@@ -387,6 +391,9 @@ func deleteEntries(r head, t *wire.Task, b *Batch) {
 	b.Delete(expiryBucket, r.expiryKey())
 	for id := range ledger.BlobsOf(t.Spec) {
 		b.Delete(blobsBucket, slices.Concat(id, r.key))
+	}
+	if retry := t.Spec.Retry; retry != nil {
+		b.Delete(retriesBucket, slices.Concat(retry.Original, r.key))
 	}
 }
 

@@ -112,7 +112,7 @@ func TestRecordAndOutputExpireTogether(t *testing.T) {
 			}
 		}
 		m.sweep(math.MaxInt64, false)
-		for _, bucket := range []Bucket{tasksBucket, partsBucket, idsBucket, expiryBucket, blobsBucket, outputsBucket} {
+		for _, bucket := range []Bucket{tasksBucket, partsBucket, idsBucket, expiryBucket, blobsBucket, retriesBucket, outputsBucket} {
 			m.check(m.db.Scan(bucket, nil, func(key, _ []byte) bool {
 				t.Errorf("moved %t: %x is left in %s", moved, key, bucket)
 				return false

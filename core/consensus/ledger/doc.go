@@ -134,7 +134,8 @@
 // What State hands out is shared, not copied: treat it as immutable, as State
 // does (a change makes a new record). In return a reader may keep what it got.
 // Where to look: the commands are in apply.go, members.go, admission.go and
-// tasks.go; who waits for whom in order.go; the order and the delays of a schedule's runs in runs.go;
+// tasks.go; who waits for whom in order.go; who repeats whom, and takes whose results, in retries.go;
+// the order and the delays of a schedule's runs in runs.go;
 // what an outage does to them in outages.go; the state of a job in jobs.go; alerts in alerts.go;
 // who hears of whose jobs in audience.go;
 // the rules that only older logs need in level*.go;

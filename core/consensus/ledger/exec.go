@@ -40,6 +40,8 @@ func CheckRolloutLevel(spec *wire.Spec, level core.Features) *core.Fault {
 	switch {
 	case level >= core.FeaturesRollouts:
 		return nil
+	case len(spec.From) > 0:
+		what = "--from"
 	case takesKey(spec):
 		what = "--exclusive for hb exec"
 	case spec.Exec && spec.Place != nil:

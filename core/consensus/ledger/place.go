@@ -153,7 +153,7 @@ func unlike(spec *wire.Spec, o *wire.Offer) (why string, near int) {
 		return "", 0
 	}
 	for _, d := range o.GetTasks() {
-		files := len(spec.GetFiles().GetId()) > 0
+		files := GetsFiles(spec)
 		switch {
 		case d.Name != spec.GetName():
 		case !MayStart(spec, d.Who):

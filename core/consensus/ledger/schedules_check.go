@@ -88,7 +88,7 @@ func checkDefinition(sc *wire.Schedule) error {
 		return fmt.Errorf("exec is not for schedules")
 	case sc.Spec.GetTurns().GetUndrained():
 		return fmt.Errorf("a check is not for schedules")
-	case Waits(sc.Spec):
+	case Waits(sc.Spec) || len(sc.Spec.GetFrom())+len(sc.Spec.GetFollows()) > 0 || sc.Spec.GetRetry() != nil:
 		return fmt.Errorf("its tasks begin when it says: they wait for no others, and for no time")
 	}
 	return nil

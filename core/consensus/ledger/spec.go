@@ -63,7 +63,7 @@ func (s *State) judgeSpec(c *wire.Submit) *wire.Verdict {
 	if fault := CheckBatchOptions(spec); fault != nil {
 		return wire.VerdictOf(fault)
 	}
-	if v := cmp.Or(judgeNeeds(spec), judgeExec(spec, s.features), s.judgeUser(spec), s.judgeRetryDelay(spec)); v != nil {
+	if v := cmp.Or(judgeNeeds(spec), judgeLinks(spec, s.features), judgeExec(spec, s.features), s.judgeUser(spec), s.judgeRetryDelay(spec)); v != nil {
 		return v
 	}
 	for _, b := range []*wire.Blob{spec.Files, spec.Input} {

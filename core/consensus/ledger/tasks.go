@@ -39,7 +39,7 @@ func (s *State) submit(o *Outcome, c *wire.Submit) {
 	if s.judgeKey(o, c.Spec) {
 		return
 	}
-	o.Verdict = cmp.Or(s.refuseIDs(id, c.Spec), derivedIDs{s}.judgeNeighbour(o.Command, id), provenance{s}.judgeKeys(o.Command, c.Spec))
+	o.Verdict = cmp.Or(s.judgeRetry(c), s.refuseIDs(id, c.Spec), derivedIDs{s}.judgeNeighbour(o.Command, id), provenance{s}.judgeKeys(o.Command, c.Spec))
 	if o.Verdict != nil {
 		return
 	}

@@ -215,6 +215,7 @@ func ShortResult(r *wire.Result, limit int) *wire.Result {
 	}
 	r = proto.CloneOf(r)
 	r.Error = ShortText(r.Error, limit)
+	r.ErrorDetail = ShortText(r.ErrorDetail, limit)
 	r.OutputLost = ShortText(r.OutputLost, limit)
 	r.NotCopied = ShortText(r.NotCopied, limit)
 	for len(r.Unlimited) > 0 && len(strings.Join(r.Unlimited, ", ")) > limit {

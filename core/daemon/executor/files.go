@@ -36,7 +36,7 @@ type attemptFiles struct {
 func (f *attemptFiles) fetch(order node.FetchFiles, as policy.Account) {
 	g := order.Grant
 	fence := core.Fence(g.Fence)
-	attempt := taskfiles.Attempt{Fence: fence, Spec: g.Spec, Slots: order.Slots, User: func() *wire.RunnerUser {
+	attempt := taskfiles.Attempt{Task: core.TaskID(g.Task), Fence: fence, Spec: g.Spec, Slots: order.Slots, User: func() *wire.RunnerUser {
 		if as.Pending != nil {
 			return as.Pending().User
 		}
@@ -78,9 +78,12 @@ func outcome(fence core.Fence, err error) node.FilesFetched {
 	got := node.FilesFetched{Fence: fence}
 	var absent *blobs.Absent
 	var away *taskfiles.Away
+	var inputs *taskfiles.InputError
 	var fault *core.Fault
 	switch {
 	case err == nil:
+	case errors.As(err, &inputs):
+		got.Why, got.Detail, got.Lost, got.Awaits = inputs.Error(), inputs.Detail, inputs.Final, inputs.Awaits
 	case errors.As(err, &away):
 		got.Why = away.Error()
 		for _, p := range away.Members {

@@ -11,6 +11,7 @@ import (
 	"hb/core/api"
 	"hb/core/bundle"
 	"hb/core/consensus/ledger"
+	"hb/core/daemon/service"
 	"hb/core/files/blobs"
 	"hb/core/files/copies"
 	"hb/core/node/status"
@@ -71,7 +72,7 @@ func (s *Service) leave(ctx context.Context, force bool) (left remainder, stay f
 
 // olderMember returns the name of another member that is up and below core.FeaturesLeftResults, or "".
 func (s *Service) olderMember(ctx context.Context) string {
-	view, _ := ask[status.MembersView](ctx, s, status.GetMembers{}) // if that fails, so does the release
+	view, _ := service.Ask[status.MembersView](ctx, s.env, status.GetMembers{}) // if that fails, so does the release
 	for _, m := range view.Members {
 		isUp := m.Status == core.Alive || m.Status == core.Suspect
 		if m.Self || m.Pool != "" || m.Record == nil || !isUp {

@@ -171,7 +171,7 @@ func (s *source) selectFiles(path string, q control.FileQuery, noOriginal error,
 	selection := bundle.Selection{Path: path, Filter: q.Filter, Skip: q.Skip}
 	selection.Warning = "only the files that --fetch named were copied to the members; others may be missing: " + noOriginal.Error()
 	// The other files can still be had from the attempt's machine, so a part must not pass for all of them.
-	selection.Whole = noOriginal == taskfiles.ErrDamaged
+	selection.Whole = q.Whole || noOriginal == taskfiles.ErrDamaged
 	r, w := io.Pipe()
 	s.env.Go(func() {
 		out := bufio.NewWriterSize(w, bundle.BufferSize)

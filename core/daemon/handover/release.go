@@ -16,6 +16,7 @@ import (
 	"hb/core/api"
 	"hb/core/consensus/ledger"
 	"hb/core/control"
+	"hb/core/daemon/service"
 	"hb/core/daemon/taskfiles"
 	"hb/core/files/copies"
 	"hb/core/node/status"
@@ -84,7 +85,7 @@ func (s *Service) serveRelease(w http.ResponseWriter, r *http.Request) {
 // Release implements control.Results, for results alone.
 func (s *Service) Release(ctx context.Context, q control.Release) (sole api.ResultSet, stay func(), err error) {
 	stay = func() {}
-	view, err := ask[status.MembersView](ctx, s, status.GetMembers{Of: []core.NodeID{q.Machine}})
+	view, err := service.Ask[status.MembersView](ctx, s.env, status.GetMembers{Of: []core.NodeID{q.Machine}})
 	if err != nil || len(view.Members) == 0 {
 		return sole, stay, err
 	}

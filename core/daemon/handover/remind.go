@@ -8,6 +8,7 @@ import (
 	"net/http"
 
 	"hb/core"
+	"hb/core/daemon/service"
 	"hb/core/daemon/taskfiles"
 	"hb/core/files/copies"
 	"hb/core/node/status"
@@ -97,7 +98,7 @@ func (s *Service) remindInTurn(ctx context.Context, worker core.NodeID) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	view, err := ask[status.MembersView](ctx, s, status.GetMembers{Of: []core.NodeID{worker}})
+	view, err := service.Ask[status.MembersView](ctx, s.env, status.GetMembers{Of: []core.NodeID{worker}})
 	if err != nil {
 		return err
 	}

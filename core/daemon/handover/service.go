@@ -1,7 +1,6 @@
 package handover
 
 import (
-	"cmp"
 	"context"
 	"net/http"
 	"sync"
@@ -12,8 +11,6 @@ import (
 	"hb/core/daemon/service"
 	"hb/core/daemon/taskfiles"
 	"hb/core/files/copies"
-	"hb/core/node"
-	"hb/core/node/requests"
 )
 
 // rosterAge is for how long readers use a roster again.
@@ -111,21 +108,6 @@ func (s *Service) currentRoster(ctx context.Context) (taskfiles.Roster, error) {
 	defer s.mu.Unlock()
 	s.roster, s.rosterAt = roster, time.Now()
 	return roster, nil
-}
-
-// ask returns the node's answer to a request.
-func ask[T any](ctx context.Context, s *Service, q node.Request) (answer T, err error) {
-	body := (<-s.env.Ask(ctx, q)).Body
-	if later, ok := body.(requests.Later); ok {
-		body = later()
-	}
-	switch body := body.(type) {
-	case T:
-		return body, nil
-	case *core.Fault:
-		return answer, body
-	}
-	return answer, cmp.Or[error](ctx.Err(), core.Faultf(core.CodeBusy, "the node is stopping"))
 }
 
 // warnRarely logs a warning, unless it has logged one within the last minute.

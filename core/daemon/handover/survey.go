@@ -11,6 +11,7 @@ import (
 	"hb/core/consensus/history"
 	"hb/core/consensus/ledger"
 	"hb/core/control"
+	"hb/core/daemon/service"
 	"hb/core/daemon/taskfiles"
 	"hb/core/files/copies"
 	"hb/core/node/status"
@@ -92,7 +93,7 @@ func (s *survey) census(ctx context.Context, ended []*wire.Task) ([]copies.Censu
 		subjects[i] = copies.Subject{Key: copies.ResultKey(core.Fence(a.Fence)), Origin: machines[i], HandedOver: t.Result.GetCopies() > 0}
 	}
 	slices.Sort(machines)
-	view, err := ask[status.MembersView](ctx, s.Service, status.GetMembers{Of: slices.Compact(machines)})
+	view, err := service.Ask[status.MembersView](ctx, s.env, status.GetMembers{Of: slices.Compact(machines)})
 	if err != nil {
 		return nil, err
 	}
@@ -130,13 +131,14 @@ func (s *Service) eachRecord(ctx context.Context, match func(*wire.Task) bool, v
 // eachKept visits the tasks and their elements, a page at a time. It leaves out those that are about to
 // expire, whose copies may have gone first, and the tasks that do not match, with their elements.
 func (s *Service) eachKept(ctx context.Context, match func(*wire.Task) bool, visit func([]*wire.Task) error) error {
-	retention, err := ask[tasks.RetentionView](ctx, s, tasks.GetRetention{})
+	retention, err := service.Ask[tasks.RetentionView](ctx, s.env, tasks.GetRetention{})
 	if err != nil {
 		return err
 	}
 	last := history.LastRunsOf(retention.Schedules)
+	needed, _ := retention.Records.Needed()
 	for query := (ledger.Query{Limit: pageSize}); ; {
-		page, err := ask[tasks.ListView](ctx, s, tasks.List{Query: query})
+		page, err := service.Ask[tasks.ListView](ctx, s.env, tasks.List{Query: query})
 		if err != nil {
 			return err
 		}
@@ -146,7 +148,8 @@ func (s *Service) eachKept(ctx context.Context, match func(*wire.Task) bool, vis
 		soon := time.Now().Add(2 * answerLimit).UnixNano()
 		kept := slices.DeleteFunc(page.Tasks, func(t *wire.Task) bool {
 			expires := ledger.Expires(t)
-			return ledger.IsFinal(t.Status) && expires < soon && !last.Outlasts(core.TaskID(t.Id), expires)
+			stays := last.Outlasts(core.TaskID(t.Id), expires) || needed[ledger.OriginalOf(t)]
+			return ledger.IsFinal(t.Status) && expires < soon && !stays
 		})
 		kept = slices.DeleteFunc(kept, func(t *wire.Task) bool { return !match(t) })
 		if err := visit(kept); err != nil {
@@ -166,7 +169,7 @@ func (s *Service) eachKept(ctx context.Context, match func(*wire.Task) bool, vis
 
 func (s *Service) eachElement(ctx context.Context, t *wire.Task, visit func([]*wire.Task) error) error {
 	for after := 0; after < int(t.Elements) && !t.Held; after += pageSize {
-		page, err := ask[tasks.ListView](ctx, s, tasks.ListElements{Task: core.TaskID(t.Id), After: after, Limit: pageSize})
+		page, err := service.Ask[tasks.ListView](ctx, s.env, tasks.ListElements{Task: core.TaskID(t.Id), After: after, Limit: pageSize})
 		if errors.Is(err, core.CodeError(core.CodeUnheard)) {
 			return nil // it has just been deleted
 		}

@@ -10,6 +10,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/daemon/service"
 	"hb/core/node/status"
 	"hb/core/tasks/stored"
 	"hb/core/wire"
@@ -25,7 +26,7 @@ const searchEvery = time.Minute
 func (s *Service) searchUnmarked() {
 	for !s.allMarked.Load() && s.env.Sleep(searchEvery) {
 		// Without a quorum, this member may not know all tasks that have ended.
-		_, err := ask[status.MembersView](s.env.Context, s, status.GetMembers{Agreed: true})
+		_, err := service.Ask[status.MembersView](s.env.Context, s.env, status.GetMembers{Agreed: true})
 		s.allMarked.Store(err == nil && s.adoptUnmarked(s.env.Context) == nil)
 	}
 }

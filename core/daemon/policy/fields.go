@@ -87,6 +87,8 @@ func ruleFor(field protoreflect.Name) fieldRule {
 		return fieldRule{accept: commandKind | namedKind | hookKind, ignore: copyKind, noun: "standard input"}
 	case "files", "items", "escaped":
 		return fieldRule{accept: submittedKinds}
+	case "from":
+		return fieldRule{accept: commandKind | namedKind, noun: "results of other tasks"}
 
 	// How the process ends.
 	case "time_limit_nanos":
@@ -100,7 +102,7 @@ func ruleFor(field protoreflect.Name) fieldRule {
 	case "once":
 		return fieldRule{accept: allKinds}
 	case "on", "where", "pool", "among", "required", "avoid", "prefer", "need", "weight", "line_weights", "line_sizes", "priority", "urgent", "no_queue",
-		"key", "exclusive", "at_most", "after", "after_ended", "at_nanos",
+		"key", "exclusive", "at_most", "after", "after_ended", "follows", "retry", "at_nanos",
 		"array", "all", "parallel", "max_failures", "skip_down",
 		"rerun", "retries", "retry_delay_nanos", "repetition", "on_failure",
 		"keep_nanos", "no_truncate", "fetch", "replicate":

@@ -262,7 +262,7 @@ func (d *definition) checkSubmitter(spec *wire.Spec, owner string) error {
 	case ledger.ByAdmin(spec) || spec.By == owner && owner != "":
 	case !ledger.MayStart(spec, d.Who):
 		return fmt.Errorf("who, under [tasks.%s] in this member's hb.toml, does not list the submitter", spec.Name)
-	case len(spec.GetFiles().GetId()) > 0 && d.Args && !d.OpenToFiles():
+	case ledger.GetsFiles(spec) && d.Args && !d.OpenToFiles():
 		return fmt.Errorf("this member's task %s takes files only from administrators: accept_files = true in its hb.toml would allow them", spec.Name)
 	}
 	return nil
@@ -275,7 +275,7 @@ func (d *definition) rejectedInput(spec *wire.Spec) string {
 		return "arguments"
 	case (len(spec.Stdin) > 0 || len(spec.GetInput().GetId()) > 0) && !d.Args:
 		return "standard input"
-	case len(spec.GetFiles().GetId()) > 0 && !d.Args && !d.AcceptFiles:
+	case ledger.GetsFiles(spec) && !d.Args && !d.AcceptFiles:
 		return "files"
 	}
 	return ""

@@ -263,7 +263,8 @@ func (k *Keeper) overQuota(size int64) (history.Quota, bool, error) {
 	if err != nil {
 		return history.Quota{}, false, err
 	}
-	return history.Quota{Bytes: limit, Now: time.Now().UnixNano(), Spare: history.LastRunsOf(view.Schedules)}, true, nil
+	spared, err := k.records.Spared(view.Schedules, view.Records)
+	return history.Quota{Bytes: limit, Now: time.Now().UnixNano(), Spare: spared}, err == nil, err
 }
 
 // reportEviction logs a warning, unless other records were evicted shortly before.

@@ -253,7 +253,11 @@ func (s *Sweeper) Sweep(urgent bool) error {
 	if err != nil {
 		return err
 	}
-	if err := s.Records.Expire(view.Now, view.Applied, history.LastRunsOf(view.Schedules)); err != nil {
+	spared, err := s.spared(view)
+	if err != nil {
+		return err
+	}
+	if err := s.Records.Expire(view.Now, view.Applied, spared); err != nil {
 		return err
 	}
 	summary, err := s.Records.Summary()
@@ -272,9 +276,17 @@ func (s *Sweeper) Sweep(urgent bool) error {
 		s.work.kept.Store(nil)
 	}
 	recordsRoom := min(u.Share().Bytes, max(leastHistory, room.Bytes))
-	dropped, failed := s.Records.Shrink(recordsRoom, s.Now().UnixNano(), history.LastRunsOf(view.Schedules))
+	dropped, failed := s.Records.Shrink(recordsRoom, s.Now().UnixNano(), spared)
 	s.tellDropped(s.dataDisk(), "records", dropped)
 	return cmp.Or(err, failed)
+}
+
+// spared returns the tasks that the usual rules do not apply to.
+func (s *Sweeper) spared(view tasks.RetentionView) (history.Spared, error) {
+	if err := s.Records.Settle(); err != nil {
+		return nil, err
+	}
+	return s.Records.Spared(view.Schedules, view.Records)
 }
 
 // sweepIfDue sweeps the outputs on a disk that also holds records of the given size, if the disk is short or
@@ -321,8 +333,12 @@ func (s *Sweeper) sweepOutput(d sweptDisk, records int64, evict space.Amount, ma
 		}
 		room = used.room(u, records)
 	}
+	spared, err := s.spared(view)
+	if err != nil {
+		return freed, err
+	}
 	sweep := history.Sweep{
-		Outputs: outputs, Records: view.Records, Applied: view.Applied, Last: history.LastRunsOf(view.Schedules),
+		Outputs: outputs, Records: view.Records, Applied: view.Applied, Last: spared,
 		Now: view.Now, Keep: s.Keep, Bytes: max(0, room.Bytes-records), Inodes: room.Inodes, KeepLast: margin,
 	}
 	if evict != (space.Amount{}) {

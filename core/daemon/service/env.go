@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -8,6 +9,7 @@ import (
 	"hb/core"
 	"hb/core/linux"
 	"hb/core/node"
+	"hb/core/node/requests"
 	"hb/core/node/status"
 )
 
@@ -58,4 +60,19 @@ func (e Env) Check(ctx context.Context, q node.Request) *core.Fault {
 	}
 	f, _ := reply.Body.(*core.Fault)
 	return f
+}
+
+// Ask returns the node's answer to a request, or its refusal.
+func Ask[T any](ctx context.Context, e Env, q node.Request) (answer T, err error) {
+	body := (<-e.Ask(ctx, q)).Body
+	if later, ok := body.(requests.Later); ok {
+		body = later()
+	}
+	switch body := body.(type) {
+	case T:
+		return body, nil
+	case *core.Fault:
+		return answer, body
+	}
+	return answer, cmp.Or[error](ctx.Err(), core.Faultf(core.CodeBusy, "the node is stopping"))
 }

@@ -11,6 +11,7 @@
 //	ahead.go      the files of a task for all members, before its attempts
 //	deferred.go   the copies that follow the submit
 //	prepare.go    the directory of an attempt; lines.go the line of an element
+//	inputs.go     the results of other tasks in that directory
 //	spares.go     when the copies that wait for the next element are deleted
 //	environment.go  the variables of --all-env
 //	results.go    what an attempt has left; drain.go waits for those who fetch it

@@ -19,6 +19,7 @@ import (
 
 // An Attempt is one run of a task on this member.
 type Attempt struct {
+	Task  core.TaskID
 	Fence core.Fence
 	Spec  *wire.Spec
 	Slots int // see runner.Fetch
@@ -134,7 +135,7 @@ func (m *Manager) unpack(ctx context.Context, a Attempt, from source) error {
 	if err != nil {
 		return err
 	}
-	err = m.fill(ctx, a.Fence, owner, from, loan)
+	err = m.fill(ctx, a, owner, from, loan)
 	loan.Finish()
 	if err == nil && owner != nil { // last, so that the user cannot interfere with the unpacking
 		err = os.Lchown(workdir.Path(m.o.DataDir, a.Fence), owner.UID, owner.GID)
@@ -149,7 +150,8 @@ func (m *Manager) unpack(ctx context.Context, a Attempt, from source) error {
 }
 
 // fill makes the directory of an attempt, with its files. It leaves the log's reserve of blocks and inodes free.
-func (m *Manager) fill(ctx context.Context, fence core.Fence, owner *bundle.Owner, from source, loan *spares.Loan) error {
+func (m *Manager) fill(ctx context.Context, a Attempt, owner *bundle.Owner, from source, loan *spares.Loan) error {
+	fence := a.Fence
 	if err := workdir.MakeDir(m.o.DataDir); err != nil {
 		return err
 	}
@@ -170,12 +172,28 @@ func (m *Manager) fill(ctx context.Context, fence core.Fence, owner *bundle.Owne
 		return err
 	}
 	defer func() { _ = root.Close() }() // it is only a handle
-	if from.r == nil {
+	if from.r == nil && len(a.Spec.From) == 0 {
 		return nil
 	}
 	var sent bundle.Manifest
-	unpacker := bundle.Unpacker{Owner: owner, Reserve: reserve, Sent: &sent, Spares: loan}
-	if err := unpacker.Unpack(contextReader{ctx, from.r}, root); err != nil {
+	var reserved int64
+	count := func(bytes int64) error {
+		reserved += bytes
+		return reserve(bytes)
+	}
+	merger := bundle.Unpacker{Owner: owner, Reserve: count, Sent: &sent, Spares: loan}.NewMerger(root)
+	defer merger.Close()
+	if from.r != nil {
+		if err := merger.Unpack(contextReader{ctx, from.r}); err != nil {
+			return err
+		}
+	}
+	reserved = 0
+	if err := m.addInputs(ctx, a, merger); err != nil {
+		return err
+	}
+	m.footprint.add(fence, int64(min(from.size, blobs.MaxSize))+reserved)
+	if err := merger.Finish(); err != nil {
 		return err
 	}
 	return workdir.WriteManifest(m.o.DataDir, fence, &sent)

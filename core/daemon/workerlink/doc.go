@@ -6,7 +6,7 @@
 //
 //	's'  frames in both directions
 //	'o'  frames with output, from the worker
-//	'b'  HTTP, with which the worker reads blobs and hands over results
+//	'b'  HTTP, with which the worker reads blobs and inputs, and hands over results
 //	'c'  HTTP, with which the member reads a task's files; the number is that of its call
 //	't'  a tunnel to the port of another member; the number is its ID
 //

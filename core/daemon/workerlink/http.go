@@ -35,7 +35,7 @@ func (h *Hub) Start(members http.Handler) {
 	serveHTTP(h.env, h.blobs, h.routes(members), 2*writeTimeout)
 }
 
-// routes lists all that a worker may request: the blobs of its own open grants, and to hand over the
+// routes lists all that a worker may request: the blobs and inputs of its own open grants, and to hand over the
 // results of its own attempts and have their copies checked.
 func (h *Hub) routes(members http.Handler) http.Handler {
 	granted := func(w http.ResponseWriter, r *http.Request) {
@@ -56,6 +56,7 @@ func (h *Hub) routes(members http.Handler) http.Handler {
 		mux.HandleFunc("GET /blobs/{id}"+path, granted)
 	}
 	mux.HandleFunc("GET /blobs/{id}/from", func(http.ResponseWriter, *http.Request) {}) // all pieces come from here
+	mux.HandleFunc("GET /inputs", h.checkInputs(members))
 	mux.HandleFunc("PUT /results/{fence}", h.checkUpload(members))
 	mux.HandleFunc("POST /remind", h.checkWorker(members))
 	mux.HandleFunc("/", func(w http.ResponseWriter, _ *http.Request) { http.Error(w, "not for workers", http.StatusForbidden) })

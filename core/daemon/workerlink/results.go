@@ -47,6 +47,31 @@ func (h *Hub) checkUpload(members http.Handler) http.HandlerFunc {
 	}
 }
 
+// checkInputs returns a handler that passes a request for the inputs of a task on to members if the worker that
+// sends it has that task's open grant.
+func (h *Hub) checkInputs(members http.Handler) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		peer, key := stream.Caller(r.Context())
+		task, err := core.ParseTaskID(r.URL.Query().Get("task"))
+		if err != nil {
+			http.Error(w, "expected the ID of a task", http.StatusForbidden)
+			return
+		}
+		who := identity{core.NodeID(peer), key}
+		if refusal := h.env.Check(r.Context(), workers.CheckGrant{Worker: who.id, Key: who.key, Task: task}); refusal != nil {
+			h.refuse(w, refusal)
+			return
+		}
+		pool := h.groupOf(who)
+		if pool == who.id.String() {
+			http.Error(w, "the connection has been closed", http.StatusServiceUnavailable)
+			return
+		}
+		r.URL.RawQuery = url.Values{"task": {task.String()}, "pool": {pool}}.Encode()
+		members.ServeHTTP(w, r)
+	}
+}
+
 // checkWorker returns a handler that passes a request on to members if its worker may hand over results.
 func (h *Hub) checkWorker(members http.Handler) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {

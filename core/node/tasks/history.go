@@ -25,6 +25,8 @@ type History interface {
 	Ended(id core.TaskID, skip, limit int) ([]*wire.Task, error)
 	// Outlines calls visit for each element of a task, in order.
 	Outlines(id core.TaskID, visit func(ledger.Outline)) error
+	// Retries returns the retries of an original, in the order of their submits.
+	Retries(original core.TaskID) ([]*wire.Task, error)
 	// Fetching reports whether records are still to come from other members.
 	Fetching() bool
 	// Lacks describes the records that have not expired and will not come, or returns "".

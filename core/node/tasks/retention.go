@@ -3,6 +3,7 @@ package tasks
 import (
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/node/commit"
 	"hb/core/wire"
 )
 
@@ -35,7 +36,23 @@ type RetentionView struct {
 	Now int64
 }
 
+// handleGetRetention first tries to catch up, once after each start: while this node was down, a task may have
+// been submitted that needs results which have expired since.
 func (p *Part) handleGetRetention(id uint64, q GetRetention) {
+	if q.Brief || p.caughtUp || !p.expires() {
+		p.clients.Reply(id, p.retention(q))
+		return
+	}
+	p.commit.Read(func(commit.ReadIndex) {
+		p.caughtUp = true
+		p.clients.Reply(id, p.retention(q))
+	})
+}
+
+// expires reports whether this node knows the time well enough to delete by it.
+func (p *Part) expires() bool { return !p.view.ClocksDisputed() && !p.view.ClockPending() }
+
+func (p *Part) retention(q GetRetention) RetentionView {
 	p.Archive()
 	state := p.view.Ledger()
 	v := RetentionView{Self: p.view.ID(), Applied: state.Applied(), Keys: state.Keys()}
@@ -43,8 +60,8 @@ func (p *Part) handleGetRetention(id uint64, q GetRetention) {
 	if !q.Brief {
 		v.Records, v.Schedules, v.Members = state.View(), state.Schedules(), state.Directory().Members()
 	}
-	if !p.view.ClocksDisputed() && !p.view.ClockPending() {
+	if p.expires() {
 		v.Now = p.view.ExpiryWall()
 	}
-	p.clients.Reply(id, v)
+	return v
 }

@@ -46,6 +46,8 @@ type Part struct {
 
 	history History
 	recalls map[uint64]func(Recalled) // by ticket
+	// caughtUp says that a read has been tried before the first answer by which results expire.
+	caughtUp bool
 
 	spoolReads map[uint64]spoolRead // by ticket
 
@@ -81,8 +83,8 @@ func (p *Part) Handle(id uint64, q Request) {
 	switch q := q.(type) {
 	case Submit:
 		p.handleSubmit(id, q)
-	case Retry:
-		p.readTask(id, q.Task, func(t *wire.Task) { p.handleRetry(id, q, t) })
+	case ListRetries:
+		p.handleListRetries(id, q)
 	case Explain:
 		p.handleExplain(id, q)
 	case Get:

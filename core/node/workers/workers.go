@@ -200,6 +200,8 @@ func (p *Part) Handle(id uint64, q Request) {
 		p.handleCall(id, q)
 	case CheckBlob:
 		p.handleCheckBlob(id, q)
+	case CheckGrant:
+		p.handleCheckGrant(id, q)
 	case CheckResults:
 		p.handleCheckResults(id, q)
 	default:

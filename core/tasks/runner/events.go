@@ -71,6 +71,8 @@ type (
 		NoRoom bool
 		// Awaits lists the members that are down, if no other member has the files.
 		Awaits []core.NodeID
+		// Detail is wire.Result.ErrorDetail, if the files are lost.
+		Detail string
 	}
 
 	// DiskMeasured says how many bytes the disk has for the files of all attempts; see wire.DiskRoom.

@@ -33,6 +33,7 @@ const (
 	hasFiles
 	byAdmin
 	isHook
+	hasSources
 	hasSignal
 	hasEnvironment
 	replicates
@@ -67,7 +68,7 @@ func GroupOf(t *Info, alarm bool) Group {
 		g.groups = joined(spec.Groups)
 		g.mark(isNamed, true)
 		g.mark(hasInput, len(spec.Args) > 0 || len(spec.Stdin) > 0 || len(spec.GetInput().GetId()) > 0)
-		g.mark(hasFiles, len(spec.GetFiles().GetId()) > 0)
+		g.mark(hasFiles, ledger.GetsFiles(spec))
 		g.mark(byAdmin, spec.Admin)
 	}
 	if ledger.Closed(spec) {
@@ -75,6 +76,7 @@ func GroupOf(t *Info, alarm bool) Group {
 		g.mark(isClosed, true)
 	}
 	g.mark(isHook, spec.Pool == "" && !alarm && ledger.IsHook(spec)) // workers do not get it
+	g.mark(hasSources, len(spec.From) > 0)
 	g.mark(hasSignal, spec.Signal != "")
 	g.mark(hasEnvironment, spec.Environment != nil)
 	g.mark(replicates, spec.Replicate)

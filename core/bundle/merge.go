@@ -1,0 +1,112 @@
+package bundle
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"path"
+
+	"hb/core"
+)
+
+// A Merger unpacks several bundles into one directory. It replaces nothing, and writes nothing outside. After an
+// error some of the files are there, and the caller must remove them.
+type Merger struct {
+	u       unpacker
+	sources map[string]string // the Graft.Source of each file and link that Add has made
+}
+
+// NewMerger returns a Merger for a directory. The caller must close it.
+func (o Unpacker) NewMerger(into *os.Root) *Merger {
+	return &Merger{u: unpacker{Unpacker: o, into: into, made: map[string]directory{".": {}}}, sources: map[string]string{}}
+}
+
+// Unpack unpacks a whole bundle. It may be called once, and only before Add.
+func (m *Merger) Unpack(r io.Reader) error {
+	offset, err := m.u.replay()
+	if err != nil {
+		return err
+	}
+	in := newStream(r)
+	_ = in.skip(offset) // the stream remembers the error
+	return walkStream(in, m.u.entry, nil)
+}
+
+// A Graft says what a bundle has of the directory of a task, and where that goes.
+type Graft struct {
+	// Source names the directory. A file that two bundles of one source have is taken once.
+	Source string
+	// Path and Filter are those with which the bundle was packed. Path is clean.
+	Path   string
+	Filter Filter
+	// Folder is the directory in which Path arrives, or "".
+	Folder string
+}
+
+// A Collision is the error for a path that two sources have.
+type Collision struct {
+	Path string
+	// First is empty unless Add has made a file or a link there.
+	First, Second string
+}
+
+// Error implements error.
+func (c *Collision) Error() string { return fmt.Sprintf("two sources have the path %s", c.Path) }
+
+// Add unpacks what a bundle has of a graft, and returns the number of its entries. It ignores what the filter
+// excludes, and refuses anything else. The Unpacker's Sent and Spares do not learn of these files.
+func (m *Merger) Add(r io.Reader, g Graft) (entries int, err error) {
+	m.u.Sent, m.u.Spares = nil, nil
+	err = Walk(r, func(e *Entry) error {
+		if e.Skipped != "" || e.Warning != "" {
+			return core.Faultf(core.CodeBadInput, "%s", e.Skipped+e.Warning)
+		}
+		name, err := g.pathOf(e.Name)
+		if err != nil {
+			return err
+		}
+		if takes, _ := g.Filter.TakesEntry(g.Path, name, e.Mode.IsDir()); !takes {
+			return nil
+		}
+		entries++
+		e.Name = path.Join(g.Folder, name)
+		if e.SameAs != "" {
+			first, err := g.pathOf(e.SameAs)
+			if err != nil {
+				return err
+			}
+			e.SameAs = path.Join(g.Folder, first)
+		}
+		return m.add(e, g.Source)
+	})
+	return entries, err
+}
+
+// pathOf returns the path that an entry of the bundle has in the task's directory.
+func (g Graft) pathOf(entry string) (string, error) {
+	name := path.Join(path.Dir(g.Path), entry)
+	if !isWithin(name, g.Path) {
+		return "", core.Faultf(core.CodeBadInput, "the machine has sent %s instead of %s", name, g.Path)
+	}
+	return name, nil
+}
+
+func (m *Merger) add(e *Entry, source string) error {
+	if m.sources[e.Name] == source {
+		return nil
+	}
+	err := m.u.entry(e)
+	if taken, ok := err.(nameTaken); ok {
+		return &Collision{Path: taken.name, First: m.sources[taken.name], Second: source}
+	}
+	if !e.Mode.IsDir() {
+		m.sources[e.Name] = source
+	}
+	return err
+}
+
+// Finish gives the directories their modes and times. It is called after the last bundle.
+func (m *Merger) Finish() error { return m.u.finish() }
+
+// Close releases the handles of the Merger.
+func (m *Merger) Close() { m.u.leave() }

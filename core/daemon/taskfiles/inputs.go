@@ -1,0 +1,59 @@
+package taskfiles
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+
+	"hb/core"
+	"hb/core/bundle"
+)
+
+// Inputs brings the results that an attempt takes with --from.
+type Inputs interface {
+	// Each calls unpack with each bundle, one at a time.
+	Each(ctx context.Context, a Attempt, unpack func(bundle.Graft, io.Reader) error) error
+}
+
+// An InputError says why an attempt cannot get the results that it takes.
+type InputError struct {
+	Why    string // all users may see it
+	Detail string // has the names of files, which only the owner of the task may see
+	// Final says that the attempt fails. Otherwise it is given back, and Awaits lists the machines that may have
+	// the results, if they are down.
+	Final  bool
+	Awaits []core.NodeID
+}
+
+// Error implements error.
+func (e *InputError) Error() string { return core.NoInputs + e.Why }
+
+// addInputs unpacks the results that an attempt takes.
+func (m *Manager) addInputs(ctx context.Context, a Attempt, merger *bundle.Merger) error {
+	if len(a.Spec.From) == 0 {
+		return nil
+	}
+	return m.Inputs.Each(ctx, a, func(g bundle.Graft, r io.Reader) error {
+		entries, err := merger.Add(contextReader{ctx, r}, g)
+		if err == nil && entries == 0 && g.Filter.Pattern != "" {
+			return &InputError{Why: fmt.Sprintf("task %s has left no file that matches the pattern", g.Source), Detail: g.Filter.Pattern, Final: true}
+		}
+		return unpackError(g, err)
+	})
+}
+
+// unpackError turns an error that another attempt would meet, too, into an *InputError.
+func unpackError(g bundle.Graft, err error) error {
+	if c, ok := errors.AsType[*bundle.Collision](err); ok {
+		first := "--send or another source"
+		if c.First != "" {
+			first = "task " + c.First
+		}
+		return &InputError{Why: fmt.Sprintf("%s and task %s both bring one path", first, c.Second), Detail: c.Path, Final: true}
+	}
+	if f, ok := errors.AsType[*core.Fault](err); ok && f.Code == core.CodeBadInput {
+		return &InputError{Why: fmt.Sprintf("the results of task %s cannot be taken whole", g.Source), Detail: f.Message, Final: true}
+	}
+	return err
+}

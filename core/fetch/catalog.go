@@ -1,0 +1,244 @@
+package fetch
+
+import (
+	"cmp"
+	"path"
+	"slices"
+	"strings"
+
+	"hb/core"
+	"hb/core/bundle"
+	"hb/core/items"
+	"hb/core/text/glob"
+)
+
+// This file says what --from takes of a task, and where it goes. The paths are those of a fetch into an empty
+// directory, but without the TO of any rule.
+
+// A Location is a path in the directory of one element of a task.
+type Location struct {
+	Element int    // an index into the catalog's elements
+	Path    string // clean
+	Pattern string // unless empty, only what matches it is taken of Path
+	Folder  string // the directory in which Path arrives, or ""
+}
+
+// arrival returns the path that the location has in the directory of the task that takes it.
+func (l Location) arrival() string { return path.Join(l.Folder, l.Path) }
+
+// An Input is one result to take. It lists the locations where the result may be, in the order in which they
+// are tried.
+type Input []Location
+
+// A Catalog lists the results of a task. It is safe for concurrent use.
+type Catalog struct {
+	elements []Element
+	results  []Input        // one for each element and rule
+	byPath   []Location     // the first location of each result, sorted by arrival
+	patterns []Location     // the results that are patterns
+	byLine   map[string]int // the first element with each line
+}
+
+// NewCatalog returns the results that rules name. Without rules, the results are the whole directories. A task
+// without elements has one zero Element.
+func NewCatalog(rules []Rule, elements []Element) (*Catalog, error) {
+	if len(rules) == 0 {
+		rules = []Rule{{Path: "."}}
+	}
+	c := &Catalog{elements: elements, byLine: map[string]int{}}
+	for i, e := range slices.Backward(elements) {
+		if e.Item.Line != nil {
+			c.byLine[string(e.Item.Line)] = i
+		}
+	}
+	for i, e := range elements {
+		for _, rule := range rules {
+			input, err := locate(rule, i, e)
+			if err != nil {
+				return nil, err
+			}
+			c.results = append(c.results, input)
+			c.byPath = append(c.byPath, input[0])
+			if last := input[len(input)-1]; last.Pattern != "" {
+				c.patterns = append(c.patterns, last)
+			}
+		}
+	}
+	slices.SortStableFunc(c.byPath, func(a, b Location) int { return strings.Compare(a.arrival(), b.arrival()) })
+	return c, nil
+}
+
+// locate returns the result that a rule names for the element with the given index. A pattern comes last.
+func locate(rule Rule, index int, e Element) (Input, error) {
+	noDirs := func(string) bool { return false }
+	targets, err := Plan{Rules: []Rule{rule}}.Targets(e, noDirs)
+	if err != nil {
+		return nil, err
+	}
+	_, folder := e.fill(Rule{Path: rule.Path})
+	var input Input
+	for _, t := range append(targets, targets[0].Else...) {
+		input = append(input, Location{Element: index, Path: t.Path, Pattern: glob.Normalize(t.Pattern), Folder: folder})
+	}
+	slices.SortStableFunc(input, func(a, b Location) int { return cmp.Compare(len(a.Pattern), len(b.Pattern)) })
+	return input, nil
+}
+
+// Select returns what --from takes for a PATH, which may be empty. Own is the line or the number of the element
+// that takes it, or else the zero value.
+func (c *Catalog) Select(word string, own items.Item) ([]Input, error) {
+	isOwn := own.Line != nil && items.Marked(word) || own.N > 0 && own.Fill(word) != word
+	switch {
+	case word == "":
+		return c.results, nil
+	case isOwn:
+		return c.selectOwn(word, own)
+	}
+	if named := c.containing(path.Clean(word)); len(named) > 0 && named[0].Folder == "" && len(c.elements) > 1 {
+		return []Input{named}, nil // it is the result of one line
+	}
+	inputs := make([]Input, len(c.elements))
+	for i, e := range c.elements {
+		var err error
+		inputs[i], err = locate(Rule{Path: word}, i, e)
+		if err != nil {
+			return nil, err
+		}
+	}
+	return inputs, nil
+}
+
+// CheckSource returns an error if a line makes the PATH of a --from invalid.
+func CheckSource(word string, own items.Item) error {
+	if filled := own.Fill(word); checkPath(filled) != nil {
+		return core.Faultf(core.CodeUsage, "line %d: --from needs a path inside the other task's directory, and not %q", own.N, filled).
+			WithHint("{/} is the line without its directories")
+	}
+	return nil
+}
+
+// selectOwn is Select for a PATH that is filled with the line of the element that takes it. It looks for that
+// path among the results of all elements, and in the directory of the element with the same line.
+func (c *Catalog) selectOwn(word string, own items.Item) ([]Input, error) {
+	if err := CheckSource(word, own); err != nil {
+		return nil, err
+	}
+	isNumbered := strings.HasPrefix(word, "{#}")
+	if own.Line == nil { // an element of an array, for which a rule is not filled
+		word = own.Fill(word)
+	}
+	wanted, err := locate(Rule{Path: word}, 0, Element{Item: own})
+	if err != nil {
+		return nil, err
+	}
+	if len(c.elements) == 1 && c.elements[0].dir() == "" {
+		return []Input{wanted.in(0, "")}, nil
+	}
+	var flat, apart, same Input
+	for _, l := range wanted {
+		for _, result := range c.containing(l.Path) {
+			if result.Folder == "" {
+				flat = append(flat, l.in(result.Element, ""))
+			} else {
+				apart = append(apart, l.in(result.Element, result.Folder))
+			}
+		}
+	}
+	if i, ok := c.byLine[string(own.Line)]; ok && own.Line != nil && !isNumbered {
+		same = wanted.in(i, "")
+	}
+	last := wanted[len(wanted)-1]
+	if len(flat)+len(apart) == 0 && (last.Pattern == "" || same == nil) {
+		if below := c.below(last); len(below) > 0 {
+			return below, nil
+		}
+	}
+	input := slices.Concat(flat, same, apart)
+	if len(input) == 0 {
+		input = c.matching(wanted[0].Path)
+	}
+	if len(input) == 0 {
+		return nil, &NoResult{wanted[0].Path}
+	}
+	return []Input{input}, nil
+}
+
+// NoResult is the error for a path that no element of a task has among its results.
+type NoResult struct{ Path string }
+
+// Error implements error.
+func (e *NoResult) Error() string { return "no element has the result " + e.Path }
+
+// in returns the location that l, a path among all results, has in an element whose results arrive in a folder.
+func (l Location) in(element int, folder string) Location {
+	l.Element, l.Folder = element, folder
+	if folder != "" {
+		l.Path = path.Join(".", strings.TrimPrefix(l.Path, folder))
+		l.Pattern = strings.TrimPrefix(l.Pattern, folder+"/")
+	}
+	return l
+}
+
+func (input Input) in(element int, folder string) Input {
+	var moved Input
+	for _, l := range input {
+		moved = append(moved, l.in(element, folder))
+	}
+	return moved
+}
+
+// from returns the results from the first whose arrival is not less than name.
+func (c *Catalog) from(name string) []Location {
+	i, _ := slices.BinarySearchFunc(c.byPath, name, func(l Location, name string) int { return strings.Compare(l.arrival(), name) })
+	return c.byPath[i:]
+}
+
+// containing returns the locations of a path in the results that arrive at it or at a directory above it.
+func (c *Catalog) containing(name string) (found Input) {
+	for dir := name; dir != "." && dir != "/"; dir = path.Dir(dir) {
+		for _, result := range c.from(dir) {
+			if result.arrival() != dir {
+				break
+			}
+			found = append(found, Location{Path: name}.in(result.Element, result.Folder))
+		}
+	}
+	return found
+}
+
+// below returns the results that arrive below the path of a location, and match its pattern.
+func (c *Catalog) below(l Location) (found []Input) {
+	prefix := strings.TrimPrefix(l.Path+"/", "./")
+	filter := bundle.Filter{Pattern: l.Pattern}
+	for _, result := range c.from(prefix) {
+		if !strings.HasPrefix(result.arrival(), prefix) {
+			break
+		}
+		if takes, _ := filter.Takes(".", result.arrival()); takes {
+			found = append(found, c.resultAt(result))
+		}
+	}
+	return found
+}
+
+// resultAt returns the result that begins with a location.
+func (c *Catalog) resultAt(first Location) Input {
+	rules := len(c.results) / len(c.elements)
+	own := c.results[first.Element*rules:][:rules]
+	return own[slices.IndexFunc(own, func(input Input) bool { return input[0] == first })]
+}
+
+// matching returns the locations of a path in the results that are patterns, and match it.
+func (c *Catalog) matching(name string) (found Input) {
+	for _, result := range c.patterns {
+		if result.Folder != "" && !strings.HasPrefix(name, result.Folder+"/") {
+			continue
+		}
+		l := Location{Path: name}.in(result.Element, result.Folder)
+		filter := bundle.Filter{Pattern: result.Pattern}
+		if takes, _ := filter.Takes(".", l.Path); takes {
+			found = append(found, l)
+		}
+	}
+	return found
+}
