@@ -93,9 +93,11 @@ func TestOnlyWhatHasFailedIsRunAgainAndNothingThatMayRunStill(t *testing.T) {
 		l.backend = func(r node.Request) []node.Reply {
 			switch q := r.(type) {
 			case tasks.Get:
-				return last(&wire.Task{Id: id[:], Spec: c.spec, Status: c.status, Missing: c.missing, Final: final})
+				return last(&wire.Task{Id: id[:], Spec: c.spec, Status: c.status, Missing: c.missing, Final: final, Elements: uint32(len(c.elements))})
 			case tasks.ListElements:
 				return last(tasks.ListView{Tasks: c.elements})
+			case tasks.ListRetries:
+				return last(tasks.ListView{})
 			case tasks.Submit:
 				made = q.Spec
 				return last(tasks.Submitted{Task: q.Task})

@@ -134,7 +134,7 @@ func exampleTask() *wire.Task {
 		Truncated: true, CpuNanos: 15e5, MaxRssBytes: 4 << 20,
 	}
 	return &wire.Task{
-		Id: id[:], Status: "failed", Index: 12, SubmittedNanos: noon, EndedNanos: noon + 2e9, Result: result,
+		Id: id[:], Status: "failed", Index: 12, Final: 16 << 20, SubmittedNanos: noon, EndedNanos: noon + 2e9, Result: result,
 		Spec: &wire.Spec{Name: "sh", Argv: []string{"sh", "-c", "exit 7"}, Key: "k", Retries: 1, TimeLimitNanos: 15e8, Env: []string{"A=b"}},
 		Attempts: []*wire.Attempt{
 			{N: 1, Fence: 12 << 20, Node: 2, Outcome: "requeued"},

@@ -58,7 +58,7 @@ func allRequests(self core.NodeID) []Request {
 		lifecycle.ConfirmLeave{}, tasks.GetCopyNotes{}, tasks.ReportCopies{},
 		admitOf(42, "n2"), admission.TryEnroll{Admit: admitOf(43, "n3").Admit}, admission.GetTokens{},
 		admission.Readmit{Admit: admitOf(44, "n4").Admit}, admission.Certified{Until: 1}, Forgotten{Why: core.Faultf(core.CodeBadInput, "forgotten")}, values.Get{Agreed: true}, values.Set{Command: &wire.SetValue{Key: "a"}}, values.Watch{Keys: []string{"a"}, Follow: true}, Moved{Addr: netip.MustParseAddrPort("10.0.0.1:7117")}, GetFound{},
-		CheckCaller{Peer: unheardOf}, workers.Call{}, workers.CheckBlob{}, workers.CheckResults{}, workers.GetLoads{}, workers.Admit{Confirm: true}, workers.Crowded{Pool: "spot"}, workerEnroll(),
+		CheckCaller{Peer: unheardOf}, workers.Call{}, workers.CheckBlob{}, workers.CheckGrant{}, tasks.ListRetries{Original: someTask}, workers.CheckResults{}, workers.GetLoads{}, workers.Admit{Confirm: true}, workers.Crowded{Pool: "spot"}, workerEnroll(),
 		replicas.List{}, replicas.Next{Name: "a"}, replicas.Change{Command: &wire.ChangeStateMachine{Name: "a"}},
 		admission.ChangeToken{Command: &wire.Command{Body: &wire.Command_RevokeToken{RevokeToken: &wire.RevokeToken{Id: []byte("token")}}}},
 	}

@@ -148,13 +148,16 @@ func (m *member) sweep(room int64, urgent bool) Verdict {
 		expire.Tasks = append(expire.Tasks, id[:])
 	}
 	m.apply(&wire.Command{Body: &wire.Command_Expire{Expire: expire}})
-	m.check(m.records.Expire(m.now, m.state.Applied(), LastRunsOf(m.state.Schedules())))
+	m.check(m.records.Settle())
+	spared, err := m.records.Spared(m.state.Schedules(), m.state.View())
+	m.check(err)
+	m.check(m.records.Expire(m.now, m.state.Applied(), spared))
 	for i, o := range m.outputs {
 		m.outputs[i] = Output{Fence: o.Fence, Bytes: o.Bytes, Inodes: 1, Written: o.Written, Copy: o.Copy}
 	}
 	slices.SortFunc(m.outputs, func(a, b Output) int { return cmp.Compare(a.Fence, b.Fence) })
 	v, err := m.records.Judge(Sweep{
-		Outputs: m.outputs, Records: m.state.View(), Applied: m.state.Applied(), Last: LastRunsOf(m.state.Schedules()),
+		Outputs: m.outputs, Records: m.state.View(), Applied: m.state.Applied(), Last: spared,
 		Now: m.now, Keep: ledger.DefaultKeep, Bytes: room, Inodes: 1 << 40, Urgent: urgent,
 	})
 	m.check(err)

@@ -81,9 +81,10 @@ func (w *world) drawTaskRequest() *wire.Command {
 		if spec.Array > 0 && t.Schedule == "" && w.state.Features() >= core.FeaturesRepetitions {
 			spec.Repetition = !spec.Once
 		}
-		return w.submit(spec, t.Schedule)
+		return w.retry(t, spec)
 	}
 	spec := w.Spec()
+	w.addSource(spec)
 	if len(spec.Argv) > 0 && spec.Place == nil && w.Chance(20) { // it shares its name with a schedule
 		spec.Name = w.ScheduleName()
 		spec.Argv[0] = "/bin/" + OneOf(w.Generator, spec.Name, "other")
@@ -102,6 +103,29 @@ func (w *world) drawTaskRequest() *wire.Command {
 		spec.Required = nil
 	}
 	return w.submit(spec, "")
+}
+
+// retry returns the submit of a retry of t. It may have been planned without knowledge of other retries.
+func (w *world) retry(t *wire.Task, spec *wire.Spec) *wire.Command {
+	if w.state.Features() < core.FeaturesPipelines { // as the node does
+		return w.submit(ledger.WithoutRetryLink(spec), t.Schedule)
+	}
+	original := ledger.OriginalOf(t)
+	spec.Retry = &wire.Retry{Of: t.Id, Original: original[:], ByOwnerOrAdmin: t.Order%2 == 0}
+	c := w.submit(spec, t.Schedule)
+	if c != nil && spec.Retry.ByOwnerOrAdmin {
+		c.GetSubmit().NoRetryAfter = t.Order
+	}
+	return c
+}
+
+// addSource has a task with a directory take the results of the first task that it waits for.
+func (w *world) addSource(spec *wire.Spec) {
+	if len(spec.After) == 0 || spec.Files == nil || spec.Place != nil || w.state.Features() < core.FeaturesPipelines {
+		return
+	}
+	spec.From = []*wire.Source{{Task: spec.After[0], Original: spec.After[0]}}
+	spec.Follows = spec.After
 }
 
 // lastEndedArray returns the latest list or array among the tasks that have ended recently, or nil.
