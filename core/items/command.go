@@ -9,17 +9,20 @@ import (
 // ShellCommand rewrites a command so that the scripts of sh -c in it get the item as data. Each
 // script keeps its $0 and its positional parameters. A script that is only {} stays as it is,
 // because its lines are meant to be commands.
-func ShellCommand(argv []string) []string {
+func ShellCommand(argv []string) []string { return (*Columns)(nil).ShellCommand(argv) }
+
+// ShellCommand is like the function of that name, for items with these columns.
+func (c *Columns) ShellCommand(argv []string) []string {
 	shell, script := FindScript(argv)
 	if script < 0 {
 		return argv
 	}
 	code := argv[script]
-	args := ShellCommand(argv[script+1:]) // the script may run its arguments
-	if !Marked(code) || strings.TrimSpace(code) == "{}" {
+	args := c.ShellCommand(argv[script+1:]) // the script may run its arguments
+	if !c.Marked(code) || strings.TrimSpace(code) == "{}" {
 		return slices.Concat(argv[:script+1], args)
 	}
-	code, marks := shellVariables(code)
+	code, marks := c.shellVariables(code)
 	endsFind := len(args) > 0 && args[0] == ";" && slices.Contains(argv[:shell], "-exec")
 	if len(args) == 0 || endsFind {
 		args = slices.Concat(argv[shell:shell+1], args) // what $0 is without arguments

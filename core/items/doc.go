@@ -6,6 +6,9 @@
 // puts it into the words of the command (Fill). The client has first moved the placeholders out of
 // the scripts of shells, and into their arguments (ShellCommand).
 //
+// The lines of a table (ReadTable) are stored whole, too. The list also has their separator and
+// their names (Columns), and gives those to each item, so that Fill can split the line.
+//
 // An item has a number, since the items of a task need not be all that there were: when
 // those that failed are run again they keep their numbers.
 package items

@@ -77,6 +77,8 @@ func FuzzParse(f *testing.F) {
 	l.Add(Item{N: 1, Line: []byte("a"), From: 1, Size: 2})
 	l.Add(Item{N: 2})
 	f.Add(l.Bytes())
+	l.Add(Item{N: 3, Line: []byte(`a,"b"`), Columns: mustColumns(f, ",", "x")})
+	f.Add(l.Bytes())
 	f.Fuzz(func(t *testing.T, b []byte) {
 		read, err := Parse(b)
 		if err != nil {
@@ -85,7 +87,7 @@ func FuzzParse(f *testing.F) {
 		var again List
 		for n := range read.Len() {
 			i, _ := read.At(uint32(n + 1))
-			i.Fill(strings.Repeat("{.}{/.}{//}", 2))
+			i.Fill(strings.Repeat("{.}{/.}{//}{2}{x/}", 2))
 			again.Add(i)
 		}
 		if same, err := Parse(again.Bytes()); err != nil || same.Len() != read.Len() {

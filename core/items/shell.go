@@ -13,13 +13,18 @@ import (
 // not parse the item as code. It returns the new code, and the placeholders to pass as arguments after
 // $0. The code must have no arguments of its own.
 func ShellArguments(code string) (rewritten string, marks []string) {
-	if !Marked(code) {
+	return (*Columns)(nil).ShellArguments(code)
+}
+
+// ShellArguments is like the function of that name, for items with these columns.
+func (c *Columns) ShellArguments(code string) (rewritten string, marks []string) {
+	if !c.Marked(code) {
 		return code, nil
 	}
 	if changesParameters().MatchString(code) {
-		return shellVariables(code)
+		return c.shellVariables(code)
 	}
-	r := shellRewriter{rest: code}
+	r := shellRewriter{columns: c, code: code, rest: code}
 	r.commands(0, false)
 	return r.out.String(), r.marks
 }
@@ -32,31 +37,40 @@ var changesParameters = sync.OnceValue(func() *regexp.Regexp {
 // shellVariables is like ShellArguments for code that has or changes positional parameters. The new
 // code first copies the placeholders into variables and shifts them away, so its own arguments are
 // again $1 and so on.
-func shellVariables(code string) (rewritten string, marks []string) {
-	r := shellRewriter{rest: code, named: true}
+func (c *Columns) shellVariables(code string) (rewritten string, marks []string) {
+	r := shellRewriter{columns: c, code: code, rest: code, named: true}
 	r.commands(0, false)
 	if len(r.marks) == 0 {
 		return r.out.String(), nil
 	}
 	// All of this stays in the first line, so that the shell's messages have the right line numbers.
 	var start strings.Builder
-	for i, mark := range r.marks {
-		fmt.Fprintf(&start, "%s=${%d}; ", variable(mark), i+1)
+	for i, text := range r.marks {
+		fmt.Fprintf(&start, "%s=${%d}; ", c.markAt(text, 0).variable(), i+1)
 	}
 	fmt.Fprintf(&start, "shift %d; ", len(r.marks))
 	return start.String() + r.out.String(), r.marks
 }
 
-// variable returns the name of the shell variable for a mark.
-func variable(mark string) string {
-	return map[string]string{
-		"{}": "hb_line", "{.}": "hb_bare", "{/}": "hb_base", "{//}": "hb_dir", "{/.}": "hb_stem", "{#}": "hb_number",
-	}[mark]
+// variable returns the name of the shell variable for a mark, like hb_base or hb_2_base. Marks with
+// different values never share one, even if a script is rewritten again after an edit.
+func (m mark) variable() string {
+	part := map[string]string{"": "line", ".": "bare", "/": "base", "//": "dir", "/.": "stem", "#": "number"}[m.modifier]
+	if !m.isColumn {
+		return "hb_" + part
+	}
+	name := "hb_" + strings.Replace(strconv.Itoa(m.position), "-", "last", 1)
+	if m.modifier == "" {
+		return name
+	}
+	return name + "_" + part
 }
 
 // shellRewriter copies shell code, and replaces each mark with a parameter that is quoted
 // as its place requires. Its methods stop at the end of the code, also if that is incomplete.
 type shellRewriter struct {
+	columns    *Columns
+	code       string // all of it
 	rest       string // what has not been copied yet
 	out        strings.Builder
 	marks      []string
@@ -98,28 +112,25 @@ func (r *shellRewriter) take(prefix string) (ok bool) {
 
 // step replaces a mark with its parameter in format, or else copies one byte.
 func (r *shellRewriter) step(format string) {
-	mark := leadingMark(r.rest)
-	if mark == "" {
+	m := r.markAt(0)
+	if m.text == "" {
 		r.take(r.rest[:min(1, len(r.rest))])
 		return
 	}
-	if !slices.Contains(r.marks, mark) {
-		r.marks = append(r.marks, mark)
+	if !slices.Contains(r.marks, m.text) {
+		r.marks = append(r.marks, m.text)
 	}
-	parameter := strconv.Itoa(slices.Index(r.marks, mark) + 1)
+	parameter := strconv.Itoa(slices.Index(r.marks, m.text) + 1)
 	if r.named {
-		parameter = variable(mark)
+		parameter = m.variable()
 	}
 	fmt.Fprintf(&r.out, format, parameter)
-	r.rest = r.rest[len(mark):]
+	r.rest = r.rest[len(m.text):]
 }
 
-// leadingMark returns the mark with which code begins, or "".
-func leadingMark(code string) string {
-	if before, mark, _ := nextMark(code[:min(len(code), len("{//}"))]); before == "" {
-		return mark
-	}
-	return ""
+// markAt returns the mark that begins at an offset of the remaining code, if any.
+func (r *shellRewriter) markAt(offset int) mark {
+	return r.columns.markAt(r.code, len(r.code)-len(r.rest)+offset)
 }
 
 // commands copies unquoted code up to and including the byte end, or all of it if end is 0. quoted is
@@ -135,7 +146,7 @@ func (r *shellRewriter) commands(end byte, quoted bool) {
 			cases++
 		case r.keyword("esac"):
 			cases--
-		case r.rest[0] == '\\' && leadingMark(r.rest[1:]) != "":
+		case r.rest[0] == '\\' && r.markAt(1).text != "":
 			r.rest = r.rest[1:] // it would escape the parameter's quote
 		case r.rest[0] == '#' && r.atWordStart():
 			for r.rest != "" && r.rest[0] != '\n' {
@@ -186,7 +197,7 @@ func (r *shellRewriter) keyword(word string) bool {
 // escapedString copies the rest of a string like $'a\tb'.
 func (r *shellRewriter) escapedString() {
 	for r.rest != "" && !r.take(`'`) {
-		if r.take(`\`) && leadingMark(r.rest) != "" {
+		if r.take(`\`) && r.markAt(0).text != "" {
 			r.out.WriteByte('\\') // or it would escape the quote
 		}
 		r.step(`'"${%s}"$'`)
@@ -214,7 +225,7 @@ func (r *shellRewriter) pattern() {
 
 // quoted copies the next piece of text in double quotes or in a here-document.
 func (r *shellRewriter) quoted() {
-	if r.rest[0] == '\\' && leadingMark(r.rest[1:]) != "" {
+	if r.rest[0] == '\\' && r.markAt(1).text != "" {
 		r.take(`\`)
 		r.out.WriteByte('\\') // or it would escape the parameter
 	} else if !r.expansion(true) {
@@ -232,7 +243,7 @@ func (r *shellRewriter) expansion(quoted bool) bool {
 	case strings.HasPrefix(r.rest, "${#}"): // the number of arguments, and no mark
 		r.rest = r.rest[len("${#}"):]
 		r.out.WriteString("$(($#))")
-	case strings.HasPrefix(r.rest, "$") && leadingMark(r.rest[1:]) != "":
+	case strings.HasPrefix(r.rest, "$") && r.markAt(1).text != "":
 		r.out.WriteByte('\\') // or it would join the parameter
 		r.take("$")
 	case quoted && patternOperator().MatchString(r.rest):
@@ -269,7 +280,7 @@ func (r *shellRewriter) redirection() bool {
 	d.literal = d.delimiter != m[2]
 	d.written = d.delimiter
 	needsQuotes := d.delimiter == "" || strings.ContainsAny(d.delimiter, " \t\n;&|<>()'\"\\`$#")
-	if needsQuotes || Marked(d.delimiter) {
+	if needsQuotes || r.columns.Marked(d.delimiter) {
 		d.written = "HB_END_OF_DOCUMENT"
 	}
 	r.pending = append(r.pending, d)
