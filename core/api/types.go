@@ -166,6 +166,8 @@ type Spec struct {
 	Array     uint32   `json:"array"`   // how many elements; 0: it is a single task
 	// Items has a line for each element of Array, which replaces {} in Argv and Args.
 	Items *Blob `json:"items"`
+	// Columns repeats how Items says that its lines are split into {1}, {2} and so on.
+	Columns *Columns `json:"columns,omitempty"`
 	// NoTruncate pauses the task when its member has no room for more output, until the
 	// output has been read.
 	NoTruncate bool   `json:"no_truncate"`
@@ -384,6 +386,8 @@ type Task struct {
 	Schedule *string `json:"schedule"`
 	// ItemN is the number of that line, or of an array's element, which a retry keeps.
 	ItemN uint32 `json:"item_n,omitempty"`
+	// Columns is as in Spec. Its names are hidden from those who may not see the lines.
+	Columns *Columns `json:"columns,omitempty"`
 	// ItemsAreNumbers says that the task repeats elements of an array, and has no lines.
 	ItemsAreNumbers bool `json:"items_are_numbers,omitempty"`
 	// Fetch is as in Spec. Only the user who submitted the task sees it.

@@ -41,6 +41,10 @@ type Job struct {
 	// the command, or else becomes its last argument. The script of sh -c gets the line as data,
 	// unless that script is only {}.
 	Lines [][]byte
+	// Columns, unless nil, splits each line into the columns that replace {1}, {2} and {NAME}; see
+	// NewColumns. A command without a placeholder gets them as its last arguments. If a line lacks a
+	// column, Prepare returns an error that wraps a *ColumnError.
+	Columns *Columns
 	// LineFiles is nil, or has for each line the files that only its element gets.
 	LineFiles [][]File
 	// LineChanged, unless nil, lets an upload succeed although some of LineFiles change meanwhile.
@@ -109,6 +113,9 @@ func (j *Job) Prepare() error {
 	case j.LineFiles != nil && len(j.LineFiles) != len(j.Lines):
 		return core.Faultf(core.CodeUsage, "the job has %d lines, but files for %d", len(j.Lines), len(j.LineFiles))
 	}
+	if err := j.prepareColumns(); err != nil {
+		return err
+	}
 	if err := j.prepareEnvironment(); err != nil {
 		return err
 	}
@@ -126,11 +133,14 @@ func (j *Job) Prepare() error {
 	}
 	if j.Lines != nil {
 		s.Array = 1 // the node accepts a large array only together with its lines
-		s.Argv = items.ShellCommand(s.Argv)
-		s.Args = items.ShellCommand(s.Args)
+		s.Argv = j.Columns.ShellCommand(s.Argv)
+		s.Args = j.Columns.ShellCommand(s.Args)
 		// A defined task may take no arguments; it finds the line in its environment.
-		if len(s.Argv) > 0 && !slices.ContainsFunc(slices.Concat(s.Argv, s.Args), items.Marked) {
-			s.Argv = append(slices.Clone(s.Argv), "{}")
+		if len(s.Argv) > 0 && !slices.ContainsFunc(slices.Concat(s.Argv, s.Args), j.Columns.Marked) {
+			s.Argv = slices.Concat(s.Argv, j.defaultArguments())
+		}
+		if err := j.CheckColumns(s.Argv, nil); err != nil { // it may have got the default arguments
+			return err
 		}
 		if err := j.checkExpansion(); err != nil {
 			return err
@@ -146,7 +156,7 @@ func (j *Job) Prepare() error {
 
 // checkExpansion returns an error if a line makes the command too long.
 func (j *Job) checkExpansion() error {
-	expansion := items.NewExpansion(slices.Concat(j.Spec.Argv, j.Spec.Args))
+	expansion := items.ExpansionFor(j.Columns, slices.Concat(j.Spec.Argv, j.Spec.Args))
 	for n := range j.Lines {
 		if err := expansion.Check(j.Line(uint32(n + 1))); err != nil {
 			return core.Faultf(core.CodeBadInput, "%v", err).WithHint("the command can read its line from $HB_ARRAY_ITEM instead of repeating {}")
@@ -186,16 +196,16 @@ type stdinReader struct{ io.Reader }
 func (r stdinReader) Read(b []byte) (int, error) {
 	n, err := r.Reader.Read(b)
 	if err != nil && !errors.Is(err, io.EOF) {
-		err = stdinError{core.Faultf(core.CodeIO, "cannot read the standard input: %v", errnoOf(err)), err}
+		err = causedFault{core.Faultf(core.CodeIO, "cannot read the standard input: %v", errnoOf(err)), err}
 	}
 	return n, err
 }
 
-// A stdinError matches both its fault and the reader's own error.
-type stdinError struct{ fault, cause error }
+// A causedFault matches both its fault and the error that has caused it.
+type causedFault struct{ fault, cause error }
 
-func (e stdinError) Error() string   { return e.fault.Error() }
-func (e stdinError) Unwrap() []error { return []error{e.fault, e.cause} }
+func (e causedFault) Error() string   { return e.fault.Error() }
+func (e causedFault) Unwrap() []error { return []error{e.fault, e.cause} }
 
 // errnoOf returns the system's error within err, without the operation and path.
 func errnoOf(err error) error {
@@ -228,7 +238,7 @@ func (j *Job) Line(n uint32) items.Item {
 	if n == 0 || uint64(n) > uint64(len(j.Lines)) {
 		return items.Item{N: n}
 	}
-	return items.Item{N: n, Line: j.Lines[n-1]}
+	return items.Item{N: n, Line: j.Lines[n-1], Columns: j.Columns}
 }
 
 // LineSizes returns how many bytes Upload has sent for each line alone, or nil if the lines have no

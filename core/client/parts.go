@@ -12,7 +12,6 @@ import (
 	"hb/core"
 	"hb/core/api"
 	"hb/core/fetch"
-	"hb/core/items"
 )
 
 // Part is a task, or one of its elements, as a Download needs to know it.
@@ -93,7 +92,8 @@ func sentAt(task *api.Task) time.Time {
 // partsOf returns the elements of a task, or else the task.
 func partsOf(task *api.Task, o DownloadOptions) ([]Part, error) {
 	whole := Part{ID: task.ID, Status: task.Status, Started: *cmp.Or(task.Submitted, &time.Time{}), HasInputs: task.Files != nil && task.Files.ID != ""}
-	marked := slices.ContainsFunc(o.Plan.Rules, func(r fetch.Rule) bool { return items.Marked(r.Path) || items.Marked(r.To) })
+	columns := ColumnsOf(task)
+	marked := slices.ContainsFunc(o.Plan.Rules, func(r fetch.Rule) bool { return r.Marked(columns) })
 	whole.Element.Worker = task.Pool != ""
 	elements := slices.DeleteFunc(slices.Clone(task.Elements), func(e api.Element) bool {
 		return e.Step != nil && *e.Step != "command" // the other steps of a turn have no files
@@ -129,6 +129,7 @@ func partsOf(task *api.Task, o DownloadOptions) ([]Part, error) {
 		}
 		if e.Item != nil && !task.ItemsAreNumbers {
 			p.Element.Item.Line = []byte(*e.Item)
+			p.Element.Item.Columns = columns
 		}
 		switch {
 		case !api.IsFinal(e.Status) && (marked || e.Status == api.Queued):

@@ -13,7 +13,6 @@ import (
 
 	"hb/core"
 	"hb/core/api"
-	"hb/core/items"
 	"hb/core/text/shellwords"
 	"hb/core/text/textfile"
 )
@@ -39,7 +38,7 @@ func (j *Job) readScript() error {
 	// and a file would not reach one whose disk is full.
 	private := s.User != "" && !s.Exec
 	bare = bare && !s.Exec
-	if whole && !bare && !private && len(text) <= maxInlineScript && (j.Lines == nil || !items.Marked(string(text))) {
+	if whole && !bare && !private && len(text) <= maxInlineScript && (j.Lines == nil || !j.Columns.Marked(string(text))) {
 		s.Argv = []string{"/bin/sh", "-c", inlineLauncher, name, string(text)}
 	} else {
 		dir := "."

@@ -23,4 +23,6 @@ type (
 	Manifest     = bundle.Manifest
 	FileResults  = bundle.Results
 	Line         = items.Item
+	Columns      = items.Columns
+	ColumnError  = items.ColumnError
 )

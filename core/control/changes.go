@@ -141,7 +141,9 @@ func changedOptions(a, b *wire.Spec) []string {
 		{"arguments", func(s *wire.Spec) *wire.Spec { return &wire.Spec{Args: s.Args} }},
 		{"variables", func(s *wire.Spec) *wire.Spec { return &wire.Spec{Env: ownVariables(s), Environment: s.Environment} }},
 		{"directory", func(s *wire.Spec) *wire.Spec { return &wire.Spec{Cwd: s.Cwd} }},
-		{"input", func(s *wire.Spec) *wire.Spec { return &wire.Spec{Stdin: s.Stdin, Input: s.Input, Items: s.Items} }},
+		{"input", func(s *wire.Spec) *wire.Spec {
+			return &wire.Spec{Stdin: s.Stdin, Input: s.Input, Items: s.Items, Columns: s.Columns}
+		}},
 		{"files", func(s *wire.Spec) *wire.Spec { return &wire.Spec{Files: s.Files} }},
 		{"user", func(s *wire.Spec) *wire.Spec { return &wire.Spec{User: s.User} }},
 		{"submitter", func(s *wire.Spec) *wire.Spec { return &wire.Spec{By: s.By} }},

@@ -132,6 +132,7 @@ func (p trap) hostileValues(c *rawCaller) (*api.Blob, []any) {
 		p.program, p.dir, p.allowed + "/../forbidden/", []string{p.program}, []string{"PATH=" + p.dir}, []byte(p.script()),
 		files, c.upload([]byte("PATH=" + p.dir + "\x00")), c.upload(lines.Bytes()),
 		&api.Target{To: p.forbidden + "/"}, &api.FetchPlan{Paths: []string{"getent:" + p.forbidden + "/"}},
+		&api.Columns{Separator: "/", Names: []string{p.program}},
 		&api.Check{Argv: []string{p.program}}, &api.Check{Argv: []string{"job", p.program}, Named: true},
 	}
 }

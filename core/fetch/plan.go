@@ -114,13 +114,16 @@ func (p Plan) Targets(e Element, isDir func(string) bool) ([]Target, error) {
 // fill puts the element's line into a rule. Apart is the directory that the element needs
 // because the rule is the same for all.
 func (e Element) fill(r Rule) (filled Rule, apart string) {
-	if e.Item.Line == nil || !items.Marked(r.Path) && !items.Marked(r.To) {
+	if e.Item.Line == nil || !r.Marked(e.Item.Columns) {
 		return r, e.dir()
 	}
 	return Rule{e.Item.Fill(r.Path), e.Item.Fill(r.To)}, ""
 }
 
 func (p Plan) target(rule Rule, e Element, isDir func(string) bool) (Target, error) {
+	if err := e.checkColumns(rule); err != nil {
+		return Target{}, err
+	}
 	r, apart := e.fill(rule)
 	if err := checkPath(r.Path); err != nil && r != rule {
 		return Target{}, core.Faultf(core.CodeUsage, "line %d: %v", e.Item.N, err).WithHint("{/} is the line without its directories")
@@ -159,7 +162,7 @@ func (p Plan) patternTarget(rule Rule, e Element) Target {
 	r, apart := e.fill(rule)
 	t := Target{Path: ".", Pattern: rule.Path, guard: guard{workerDir: p.workerDir(r, e)}}
 	if r != rule {
-		t.Pattern = items.Item{N: e.Item.N, Line: []byte(bundle.QuoteMeta(string(e.Item.Line)))}.Fill(rule.Path)
+		t.Pattern = e.Item.FillQuoted(rule.Path, bundle.QuoteMeta)
 	}
 	for name := range strings.SplitSeq(filepath.Dir(t.Pattern), "/") {
 		if bundle.QuoteMeta(name) != name {

@@ -100,7 +100,8 @@ func wantReadable(t *testing.T, w *World, release string) {
 
 // newSpecs has a task for each field of a spec that the last release does not know, and that is refused.
 var newSpecs = map[protoreflect.Name]*wire.Spec{
-	"turns": {All: true, Turns: &wire.Turns{Undrained: true, Check: []string{Work}}},
+	"columns": {Array: 1, Items: &wire.Blob{Id: make([]byte, 32), Size: 9}, Columns: &wire.Columns{Separator: ","}},
+	"turns":   {All: true, Turns: &wire.Turns{Undrained: true, Check: []string{Work}}},
 }
 
 // unsaid has a task for each such field that is left out instead, because the task does the same without it.

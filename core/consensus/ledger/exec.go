@@ -48,6 +48,8 @@ func CheckRolloutLevel(spec *wire.Spec, level core.Features) *core.Fault {
 		what = "--check without --drain"
 	case spec.GetTurns().GetCheckDir() != "":
 		what = "a directory for a check"
+	case spec.Columns != nil: // core.FeaturesColumns is the same level
+		what = "--colsep"
 	default:
 		return nil
 	}

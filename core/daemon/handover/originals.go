@@ -24,6 +24,9 @@ type plan struct {
 	Exclude []string `json:"exclude,omitempty"`
 	Element uint32   `json:"element,omitempty"`
 	Line    []byte   `json:"line"`
+	// Separator and Names describe the columns of Line, if it has any.
+	Separator string   `json:"separator,omitempty"`
+	Names     []string `json:"names,omitempty"`
 	// Length and Contents describe the results that a member has handed over, wherever their files have
 	// holes. They are the length and the checksum of a bundle.Tally, or 0 if they are unknown.
 	Length   int64  `json:"length,omitempty"`
@@ -49,6 +52,8 @@ func (s *Service) planOf(ctx context.Context, g *wire.Grant, ended int64) (*plan
 		return nil, err
 	}
 	p.Paths, p.Exclude, p.Element, p.Line = named.Paths, named.Exclude, item.N, item.Line
+	p.Separator = item.Columns.Separator()
+	p.Names = item.Columns.Names()
 	return p, nil
 }
 

@@ -44,8 +44,12 @@ func (l *packList) noteUnreadable(err error) {
 // newPackList returns the list of a plan, without the output.
 func newPackList(p *plan) *packList {
 	list := &packList{fence: core.Fence(p.Fence)}
+	item := items.Item{N: p.Element, Line: p.Line}
+	if p.Separator != "" {
+		item.Columns, _ = items.NewColumns(p.Separator, p.Names) // they were valid when the plan was made
+	}
 	for _, word := range p.Paths {
-		list.targets = append(list.targets, targetsOf(word, fetch.Element{Item: items.Item{N: p.Element, Line: p.Line}})...)
+		list.targets = append(list.targets, targetsOf(word, fetch.Element{Item: item})...)
 	}
 	for _, pattern := range p.Exclude {
 		list.exclude = append(list.exclude, glob.Normalize(pattern))

@@ -85,7 +85,7 @@ func ruleFor(field protoreflect.Name) fieldRule {
 		return fieldRule{accept: commandKind, ignore: namedKind | copyKind}
 	case "stdin", "input":
 		return fieldRule{accept: commandKind | namedKind | hookKind, ignore: copyKind, noun: "standard input"}
-	case "files", "items", "escaped":
+	case "files", "items", "columns", "escaped":
 		return fieldRule{accept: submittedKinds}
 
 	// How the process ends.

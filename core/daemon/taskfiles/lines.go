@@ -2,6 +2,7 @@ package taskfiles
 
 import (
 	"context"
+	"errors"
 	"io"
 	"net/netip"
 	"slices"
@@ -194,14 +195,18 @@ func (m *Manager) ReleaseLine(fence core.Fence) {
 }
 
 // FillLine returns the spec of a prepared attempt with its line in the arguments and the
-// environment, and forgets the line. It returns an error if the command would be too long.
+// environment, and forgets the line. It returns an error if the command would be too long,
+// or if the line lacks a column.
 func (m *Manager) FillLine(fence core.Fence, spec *wire.Spec) (*wire.Spec, error) {
 	if spec.GetItems() == nil {
 		return spec, nil
 	}
 	assigned, _ := m.lines.assigned.LoadAndDelete(fence)
 	item, _ := assigned.(items.Item)
-	if err := items.NewExpansion(slices.Concat(spec.Argv, spec.Args)).Check(item); err != nil {
+	if !item.Columns.Matches(spec.Columns.GetSeparator(), spec.Columns.GetNames()) {
+		return nil, errors.New("the task and its lines have different columns")
+	}
+	if err := items.ExpansionFor(item.Columns, slices.Concat(spec.Argv, spec.Args)).Check(item); err != nil {
 		return nil, err
 	}
 	out := proto.CloneOf(spec)
@@ -209,12 +214,8 @@ func (m *Manager) FillLine(fence core.Fence, spec *wire.Spec) (*wire.Spec, error
 	if item.Line == nil { // it repeats an element of an array, whose command has no placeholders
 		return out, nil
 	}
-	fill := item.Replacer()
-	for _, words := range [][]string{out.Argv, out.Args} {
-		for n, word := range words {
-			words[n] = fill.Replace(word)
-		}
-	}
+	item.FillAll(out.Argv)
+	item.FillAll(out.Args)
 	out.Env = append(out.Env, ledger.EnvArrayItem+"="+string(item.Line))
 	return out, nil
 }

@@ -20,6 +20,9 @@ func (g *Generator) Spec() *wire.Spec {
 		s.LineWeights = wire.WeighLines([]uint64{1, 900, 30, 30}) // longer lists have lines without a weight
 		s.LineSizes = wire.MeasureLines(5, []uint64{1, 900, 30, 30})
 	}
+	if s.Items != nil && s.Array == 5 {
+		s.Columns = &wire.Columns{Separator: ",", Names: []string{"name"}}
+	}
 	if s.All && s.Place == nil && (g.Chance(20) || g.option("drain")) {
 		g.addTurns(s)
 	}
