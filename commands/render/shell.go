@@ -39,21 +39,26 @@ var endsCommand = sync.OnceValue(func() *regexp.Regexp {
 
 // ListShellHint is ShellHint for the command of a list, which GNU parallel would give to a shell.
 // The shell that it suggests gets each line as an argument, and not as code.
-func ListShellHint(argv []string) string {
-	typed := argv
-	if n := len(argv) - 1; n > 0 && argv[n] == "{}" && !slices.ContainsFunc(argv[:n], items.Marked) {
-		typed = argv[:n] // hb adds that word to a command without a placeholder
+func ListShellHint(argv []string, columns *items.Columns) string {
+	typed, added := argv, []string{"{}"}
+	if n := slices.IndexFunc(argv, columns.Marked); n > 0 {
+		if columns != nil {
+			added = columns.Placeholders(len(argv) - n)
+		}
+		if slices.Equal(argv[n:], added) {
+			typed = argv[:n] // hb adds those words to a command without a placeholder
+		}
 	}
 	env, command := cutAssignments(typed)
 	code := shellCode(command)
 	if code == "" {
 		return ShellHint(argv)
 	}
-	readsLine := slices.ContainsFunc(typed, items.Marked) || strings.Contains(code, "HB_ARRAY_ITEM")
+	readsLine := slices.ContainsFunc(typed, columns.Marked) || strings.Contains(code, "HB_ARRAY_ITEM")
 	if !readsLine && !endsCommand().MatchString(code) {
-		code += " {}"
+		code += " " + strings.Join(added, " ")
 	}
-	code, marks := items.ShellArguments(code)
+	code, marks := columns.ShellArguments(code)
 	return needsShell + shellwords.Join(slices.Concat(env, []string{shellFor(code), "-c", code, "sh"}, marks)...)
 }
 

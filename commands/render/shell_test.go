@@ -79,7 +79,7 @@ func TestShellHintsForListsKeepEachLineWhole(t *testing.T) {
 		{[]string{"exec", "echo", "{}"}, line},
 		{[]string{"exec", "echo", "{#}", "{}"}, "7 " + line},
 	} {
-		if got := runHint(t, ListShellHint(c.argv), line); got != c.want {
+		if got := runHint(t, ListShellHint(c.argv, nil), line); got != c.want {
 			t.Errorf("%q: got %q, want %q", c.argv, got, c.want)
 		}
 	}

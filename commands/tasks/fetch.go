@@ -12,7 +12,6 @@ import (
 	"hb/core/api"
 	"hb/core/client"
 	"hb/core/fetch"
-	"hb/core/items"
 	"hb/core/text/shellwords"
 )
 
@@ -109,7 +108,8 @@ func choosePlan(c *call.Call, o *client.DownloadOptions, task *api.Task, path []
 	if len(path) > 0 && path[0] != "" {
 		rule.Path = path[0]
 	}
-	if plan.Dir != "" && plan.Dir != "-" && !items.Marked(rule.Path) && !items.Marked(plan.Dir) {
+	columns := client.ColumnsOf(task)
+	if plan.Dir != "" && plan.Dir != "-" && !columns.Marked(rule.Path) && !columns.Marked(plan.Dir) {
 		rule.To, plan.Dir = strings.TrimSuffix(plan.Dir, "/")+"/", ""
 	}
 	plan.Rules, o.Alone = []fetch.Rule{rule}, true

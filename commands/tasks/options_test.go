@@ -39,7 +39,7 @@ func optionSamples() []string {
 		"--null --each lines", "--keep-order --each lines", "--fold --all", "--drain --all", "--reboot --drain --all", "--check true --drain --all",
 		"--wait", "--dry-run", "--explain", "--name n", "--prefer idle", "--weight 2.5", "--keep 36h", "--no-queue", "--block",
 		"--rerun", "--skip-down --all", "--last-attempt", "--all-attempts", "--no-truncate", "--grace 1m", "--urgent", "--cwd sub", "--need gpu=0,cpus=1",
-		"--user root", "--retry-delay 10m --retries 2",
+		"--user root", "--retry-delay 10m --retries 2", "--colsep , --each lines", "--header --colsep , --each lines",
 	}
 }
 

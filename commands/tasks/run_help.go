@@ -214,6 +214,38 @@ fails without running, also in a retry. The other lines run. If a file that all
 lines share changes, hb refuses the whole list. hb submit without --wait refuses
 the whole list if any file changes.
 
+LINES WITH COLUMNS
+
+--colsep splits each line into columns, and --header takes their names from the
+first line:
+
+    hb run --each sweep.csv --colsep , --header -- echo {rate} {size}
+
+These placeholders then work wherever {} does:
+
+    {2}      the second column
+    {-1}     the last column
+    {size}   with --header: the column with that name
+    {2/.}    a part of a column; there are also {2.}, {2/}, {2//} and {size/}
+
+If CMD has no placeholder, hb adds each column as an argument. {} is still the
+whole line as one word, unlike in GNU parallel. ${1} and ${size} are left to the
+shell, and {print} is left to awk unless a column has that name. But hb does
+fill the {2} of a regular expression; use --script for such a command.
+
+SEP is one character, or else a regular expression like '\t' or ' +'. With a
+comma or a semicolon, the file is read as CSV. A column in double quotes may then
+contain the separator, a line break, or a doubled quote. hb removes white space
+around a column, but not inside its quotes. It skips lines whose columns are all
+empty, and a first line like sep=; for Excel. It drops the last columns if they
+are empty in every line, have no name, and CMD does not ask for their numbers.
+Without --null, the file must be in UTF-8, or in UTF-16 with a byte-order mark.
+
+If a line lacks a column that a placeholder needs, hb names the line and runs
+nothing. With --header, each line must have all the named columns, and no value
+behind them. hb also refuses a name in braces that the header does not have,
+except in code for programs like awk, jq or python -c.
+
 On a terminal, hb estimates how much longer the list will take. If the lines'
 files differ in size, hb learns from the ended lines how much the size matters.
 It shows no estimate while it cannot tell.

@@ -22,6 +22,7 @@ var scheduleSamples = []string{
 	"--retries 2 --retry-delay 1.001s", "--once", "--time-limit 4h", "--grace 7s", "--signal USR1", "--on-failure /bin/true",
 	"--env TOKEN=a'\"b", "--env RAW=\xff", "--cwd /usr", "--user root", "--script short", "--script long", "--stdin",
 	"--send short", "--fetch out/result:here", "--replicate", "--each lines", "--each lines --send {}", "--each zeros --null",
+	"--each table --colsep ,+ --header --send {file}", "--each table --colsep , --fetch {2}",
 	"--all --skip-down", "--array 1-3 --parallel 2 --max-failures all", "--prefer idle", "--weight 2.5", "--keep 3d",
 	"--no-queue", "--on a --rerun",
 }
@@ -35,7 +36,7 @@ func TestEditingTheTimeChangesNothingElse(t *testing.T) {
 	n := startNode(t, "--name", "a", "--tag", "k=v")
 	t.Chdir(t.TempDir())
 	long := "#!/bin/sh\n" + strings.Repeat("true\n", 20_000)
-	for name, text := range map[string]string{"short": "#!/bin/sh\ntrue\n", "long": long, "lines": "short\nlong\n", "zeros": "short\x00long\x00"} {
+	for name, text := range map[string]string{"short": "#!/bin/sh\ntrue\n", "long": long, "lines": "short\nlong\n", "table": "file,n\nshort,1\n", "zeros": "short\x00long\x00"} {
 		if err := os.WriteFile(name, []byte(text), 0o755); err != nil {
 			t.Fatal(err)
 		}

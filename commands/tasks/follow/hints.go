@@ -60,7 +60,7 @@ func pathHint(t *api.Task) string {
 // noneRan that no line's command could start.
 func listStartHint(t *api.Task, job *client.Job, notFound, noneRan bool) string {
 	file := fileHint(t, job)
-	switch hint := render.ListShellHint(t.Argv); {
+	switch hint := render.ListShellHint(t.Argv, client.ColumnsOf(t)); {
 	case len(t.Argv) == 0:
 	case notFound && noneRan && file != "":
 		return file

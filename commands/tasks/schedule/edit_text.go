@@ -121,7 +121,10 @@ func (c *Command) readEdit(old *api.Schedule, path string, text []byte) (*api.Ne
 		delete(keys, "send")
 	}
 	if e.keepsLines() { // the other keys are checked as those of a list
-		list, err := writeTemp("lines", "line\n")
+		if e.changesColumns() {
+			return nil, file.fault("schedules."+old.Name, "this change affects the columns, so each must name their file again")
+		}
+		list, err := writeTemp("lines", e.standInLines(keys))
 		if err != nil {
 			return nil, err
 		}
@@ -195,6 +198,7 @@ func (e *edit) restore(spec *api.Spec) {
 	}
 	if e.keepsLines() {
 		spec.Items = old.Items
+		spec.Columns = old.Columns
 		spec.Array = old.Array
 	}
 	if e.keepsFiles() || !e.changes("send", "fetch", "script", "each") {

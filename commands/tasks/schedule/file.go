@@ -393,7 +393,8 @@ func (l *scheduleEntry) named(word string) bool {
 
 // arrival is the name by which a file of send arrives: it is seen from the file of schedules.
 func (l *scheduleEntry) arrival(word string) string {
-	if l.keys["each"] != nil && items.Marked(word) {
+	mayHaveColumn := l.keys["colsep"] != nil && strings.Contains(word, "{")
+	if l.keys["each"] != nil && (items.Marked(word) || mayHaveColumn) {
 		return word // and each line has its own
 	}
 	return follow.SentName(word)

@@ -58,7 +58,7 @@ func (opt *option) flag(group string) cli.Flag {
 	name, short, usage := opt.name, strings.Fields(opt.short), opt.usage
 	switch opt.field.(type) {
 	case *bool:
-		return &cli.BoolFlag{Name: name, Aliases: short, Usage: usage, Category: group}
+		return &cli.BoolFlag{Name: name, Aliases: short, Usage: usage, Category: group, Action: opt.check}
 	case *uint32:
 		return &cli.UintFlag{Name: name, Aliases: short, Usage: usage, Category: group}
 	case *float64:

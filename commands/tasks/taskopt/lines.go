@@ -17,55 +17,74 @@ import (
 // readLines returns the lines of a file, or of stdin for "-". With null, lines end with a zero
 // byte. Empty lines are skipped, as by xargs.
 func readLines(stdin io.Reader, file string, null bool) ([][]byte, error) {
-	from, shown, end := stdin, "the standard input", byte('\n')
-	if file != "-" {
-		shown = file
-		f, err := os.Open(file)
-		if err != nil {
-			return nil, core.Faultf(core.CodeIO, "cannot read %s: %v", file, linux.Errno(err))
-		}
-		defer f.Close()
-		from = f
-	}
+	end := byte('\n')
 	if null {
 		end = 0
 	}
-	text, err := textfile.ReadFrom(&lineCounter{from: from, end: end, last: end}, items.MaxBytes)
-	var fault *core.Fault
-	switch {
-	case errors.As(err, &fault):
-		return nil, fault
-	case errors.As(err, new(*textfile.TooBig)):
-		return nil, core.Faultf(core.CodeBadInput, "%s has more than %d MiB of lines", shown, items.MaxBytes>>20)
-	case err != nil:
-		return nil, core.Faultf(core.CodeIO, "cannot read %s: %v", shown, linux.Errno(err))
+	text, shown, err := readInput(stdin, file, &lineCounter{end: end, last: end})
+	if err == nil && !null {
+		text, err = decodeLines(textfile.Unmark, text, shown) // the name of a file need not be UTF-8
 	}
-	if !null {
-		if text, err = textfile.Unmark(text); err != nil {
-			return nil, core.Faultf(core.CodeBadInput, "%s: %v", shown, err).WithHint("--null reads lines that end with a zero byte, as find -print0 writes them")
-		}
-		text = textfile.UnixLines(text)
+	if err != nil {
+		return nil, err
 	}
-	return splitLines(text, end, shown)
-}
-
-// splitLines splits the input at each terminator. The last line needs none.
-func splitLines(text []byte, end byte, shown string) (lines [][]byte, err error) {
-	for n := 1; len(text) > 0; n++ {
-		line, rest, _ := bytes.Cut(text, []byte{end})
-		text = rest
-		switch {
-		case len(line) == 0:
-		case len(line) > items.MaxLine:
+	var lines [][]byte
+	for n, line := range items.Lines(text, null) {
+		if len(line) > items.MaxLine {
 			return nil, core.Faultf(core.CodeBadInput, "line %d of %s has %d bytes: at most %d fit into a command", n, shown, len(line), items.MaxLine)
-		default:
-			lines = append(lines, line)
 		}
+		lines = append(lines, line)
 	}
 	if len(lines) > ledger.MaxItems {
 		return nil, errTooManyLines
 	}
 	return lines, nil
+}
+
+// readInput returns the contents of a file, or of stdin for "-", and its name for messages. It reads
+// through counter, unless that is nil.
+func readInput(stdin io.Reader, file string, counter *lineCounter) (text []byte, shown string, err error) {
+	from, shown := stdin, "the standard input"
+	if file != "-" {
+		shown = file
+		f, err := os.Open(file)
+		if err != nil {
+			return nil, "", core.Faultf(core.CodeIO, "cannot read %s: %v", file, linux.Errno(err))
+		}
+		defer f.Close()
+		from = f
+	}
+	if counter != nil {
+		counter.from = from
+		from = counter
+	}
+	text, err = textfile.ReadFrom(from, items.MaxBytes)
+	var fault *core.Fault
+	switch {
+	case errors.As(err, &fault):
+		return nil, "", fault
+	case errors.As(err, new(*textfile.TooBig)):
+		return nil, "", core.Faultf(core.CodeBadInput, "%s has more than %d MiB of lines", shown, items.MaxBytes>>20)
+	case err != nil:
+		return nil, "", core.Faultf(core.CodeIO, "cannot read %s: %v", shown, linux.Errno(err))
+	}
+	return text, shown, nil
+}
+
+// decodeLines returns what decode makes of a file, or the reason why that has no lines of text.
+func decodeLines(decode func([]byte) ([]byte, error), saved []byte, shown string) ([]byte, error) {
+	text, err := decode(saved)
+	if err == nil {
+		err = textfile.CheckLineEnds(text)
+	}
+	if err == nil {
+		return text, nil
+	}
+	fault := core.Faultf(core.CodeBadInput, "%s: %v", shown, err)
+	if bytes.Contains(saved, []byte{0}) {
+		fault = fault.WithHint("--null reads lines that end with a zero byte, as find -print0 writes them")
+	}
+	return nil, fault
 }
 
 var errTooManyLines = core.Faultf(core.CodeBadInput, "there are more than %d lines, the most that one task can have", ledger.MaxItems).
@@ -93,8 +112,8 @@ func (l *lineCounter) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// warnOfReturns warns if only some lines end with a carriage return. If all do, it is stripped;
-// here it may be intended.
+// warnOfReturns warns of lines that still end with a carriage return, because they had two. A file
+// gets those when it is converted for Windows twice.
 func warnOfReturns(c *console.Console, lines [][]byte) {
 	n := 0
 	for _, line := range lines {
@@ -103,7 +122,7 @@ func warnOfReturns(c *console.Console, lines [][]byte) {
 		}
 	}
 	if n > 0 {
-		c.Notef("hb: %d of %d lines end with a carriage return, as on Windows, which the command gets, too\nhint: dos2unix removes them", n, len(lines))
+		c.Notef("hb: %d of %d lines end with a carriage return, which the command gets, too\nhint: tr -d '\\r' removes it", n, len(lines))
 	}
 }
 

@@ -26,7 +26,7 @@ func TestLinesAreReadAsTheyWereMeant(t *testing.T) {
 		{"none", "\n", false, nil},
 		{"as Windows saves them", "\ufeffa\r\nb\r\n", false, []string{"a", "b"}},
 		{"in UTF-16", "\xff\xfea\x00\n\x00b\x00\n\x00", false, []string{"a", "b"}},
-		{"one CR is meant", "a\r\nb\n", false, []string{"a\r", "b"}},
+		{"with both kinds of ends", "a\r\nb\nc\r", false, []string{"a", "b", "c"}},
 		{"quotes and spaces", " 'a\" \n$(b)\n", false, []string{" 'a\" ", "$(b)"}},
 		{"names that are not UTF-8", "caf\xe9\n", false, []string{"caf\xe9"}},
 		{"zero bytes", "a\nb\x00c\r\n\x00\x00d", true, []string{"a\nb", "c\r\n", "d"}},

@@ -10,7 +10,6 @@ import (
 	"hb/commands/console"
 	"hb/core/api"
 	"hb/core/client"
-	"hb/core/items"
 	"hb/core/text/hostlist"
 	"hb/core/text/shellwords"
 )
@@ -41,14 +40,14 @@ func (o *Options) Job(c *console.Console) (_ *client.Job, err error) {
 			return nil, err
 		}
 	}
-	o.warnOfShellLines(c)
 	if o.Each != "" {
 		if err := o.addLines(c, job); err != nil || len(job.Lines) == 0 {
 			return job, err
 		}
 	}
+	o.warnOfShellLines(c, job.Columns)
 	if err := job.Prepare(); err != nil {
-		return job, err
+		return job, o.sheet.locate(err)
 	}
 	if !o.ChecksLater {
 		if err := o.checkSlurm(c, job, nil); err != nil {
@@ -76,7 +75,7 @@ func (o *Options) readOrder(spec *api.Spec) error {
 // readFiles parses --send and --fetch.
 func (o *Options) readFiles(job *client.Job) (err error) {
 	for _, word := range o.Send {
-		if o.Each != "" && items.Marked(word) {
+		if o.mayBeMarked(word) {
 			continue // addLines finds a file for each line
 		}
 		file, err := parseSend(word)
@@ -161,7 +160,7 @@ func (o *Options) readElements(spec *api.Spec) (err error) {
 	if spec.MaxFailures, err = parseMaxFailures(o.MaxFailures); err != nil {
 		return err
 	}
-	if err := o.checkEach(); err != nil {
+	if err := cmp.Or(o.checkColumnFlags(), o.checkEach()); err != nil {
 		return err
 	}
 	listed := hostlist.IsList(spec.On) || spec.Exec && spec.On != "" || (o.Drain || o.Given["check"]) && spec.On != "" && spec.On != "@leader" && !spec.All

@@ -4,6 +4,8 @@ import (
 	"io"
 	"time"
 
+	"github.com/urfave/cli/v2"
+
 	"hb/commands/tasks/follow"
 	"hb/core/api"
 )
@@ -18,6 +20,8 @@ type Options struct {
 	Script, Each, Label    string // Label is --name
 	Send, Fetch, Exclude   []string
 	Stdin, Null, AllEnv    bool
+	Colsep                 string
+	Header                 bool
 	Drain, Reboot          bool
 	CheckLine              string // --check
 	Follow                 follow.Options
@@ -32,6 +36,7 @@ type Options struct {
 	Reader      io.Reader       // hb's standard input
 	Given       map[string]bool // the flags that were set
 	start       string          // the time of --at or --in, formatted
+	sheet       *sheet          // the file of --each, if it has columns
 }
 
 // Commands is a set of commands that take options of tasks.
@@ -54,6 +59,8 @@ type option struct {
 	field       any // points into Options; its type decides that of the flag
 	in          Commands
 	keepSpace   bool // the values of a list are not trimmed
+	// check looks at the command line of a boolean flag that is given, before its arguments are counted.
+	check func(*cli.Context, bool) error
 
 	shown  places
 	label  string              // in the show commands; by default the name, with spaces
@@ -148,6 +155,10 @@ func (o *Options) table() []group {
 		{"Many members, elements or lines", []option{
 			{name: "each", field: &o.Each, in: common, shown: places{80, 40, 170}, label: "lines", stored: storedLines,
 				usage: "run it once for each line of `FILE` (- for stdin), with the line in place of {}"},
+			{name: "colsep", field: &o.Colsep, in: common, shown: places{82, 42, 172}, label: "separator", stored: storedColsep,
+				usage: "with --each: split each line at `SEP` into {1}, {2} and so on; SEP is one character, or a regular expression like '\\t'; a comma or a semicolon reads CSV with its quotes"},
+			{name: "header", field: &o.Header, in: common, shown: places{84, 44, 174}, stored: storedHeader, check: refuseHeaderValue,
+				usage: "with --colsep: the first line names the columns, for placeholders like {size}"},
 			{name: "all", field: &o.All, in: common, shown: places{70, 30, 160},
 				usage: "run on each member that is up now; implies --once"},
 			{name: "array", field: &o.Array, in: common, shown: places{90, 50, 180}, stored: storedArray,

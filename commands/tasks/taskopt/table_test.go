@@ -11,7 +11,7 @@ func TestEveryFieldOfASpecHasARow(t *testing.T) {
 		"Task": "a new ID", "Argv": "the command", "Args": "the command", "Escaped": "the command", "Place": "hb copy",
 		"Name": "--name", "Array": "--array", "Items": "--each", "MaxFailures": "--max-failures", "At": "--at",
 		"Stdin": "--stdin", "Input": "--stdin", "Files": "--send", "Fetch": "--fetch", "Umask": "--here",
-		"Environment": "--all-env", "KeepOrder": "--keep-order", "Check": "--check",
+		"Environment": "--all-env", "KeepOrder": "--keep-order", "Check": "--check", "Columns": "--colsep and --header",
 	}
 	o := new(Options)
 	rows := o.rows()

@@ -15,19 +15,34 @@ import (
 
 // warnOfParallelHabits warns of words that mean something else to GNU parallel.
 // It is called before hb adds {} to a command that has no place for the line.
-func warnOfParallelHabits(c *console.Console, words []string) {
+func warnOfParallelHabits(c *console.Console, words []string, columns *items.Columns) {
 	// Not ${1}, and not a repetition in a regular expression, as in a{2} or [0-9]{3}.
-	foreign := regexp.MustCompile(`(?:^|[\s'"=/:])(\{(?:[0-9]+(?:\.|/|//|/\.)?|%|=.*=)\})`)
-	for _, word := range words {
-		if m := foreign.FindStringSubmatch(word); m != nil {
-			c.Warn(m[1]+" stays as it is", "hb fills in only {}, {.}, {/}, {//}, {/.} and {#}")
-			break
+	foreign := regexp.MustCompile(`(?:^|[\s'"=/:])(\{(?:(-?[0-9]+)(?:\.|/|//|/\.)?|%|=.*=)\})`)
+	for _, m := range foreign.FindAllStringSubmatch(strings.Join(words, "\n"), -1) {
+		if columns.Marked(m[1]) {
+			continue
 		}
+		hint := "hb fills in only {}, {.}, {/}, {//}, {/.} and {#}"
+		if columns != nil {
+			hint += ", and the columns from {1} on"
+		} else if m[2] != "" {
+			hint = "--colsep splits each line into {1}, {2} and so on; without it, " + hint
+		}
+		c.Warn(m[1]+" stays as it is", hint)
+		break
+	}
+	isWholeLine := func(word string) bool { return slices.Contains([]string{"{}", "{.}", "{/}", "{//}", "{/.}"}, word) }
+	if i := slices.IndexFunc(words, isWholeLine); i >= 0 && columns != nil {
+		c.Warn(words[i]+" is one word for the whole line, with its separators", "for a word for each column, as in GNU parallel, write {1} {2} and so on")
 	}
 	_, script := items.FindScript(words)
-	lineIsName := script == len(words)-1 && !slices.ContainsFunc(words, items.Marked)
+	lineIsName := script == len(words)-1 && !slices.ContainsFunc(words, columns.Marked)
 	if script >= 0 && lineIsName && regexp.MustCompile(`\$\{?[1@*]`).MatchString(words[script]) {
-		c.Warn("the shell gets the line as $0, and $1 is empty", "write {} in the script, or give the shell a name first: sh -c 'COMMAND' sh {}")
+		if columns != nil {
+			c.Warn("the shell gets the first column as $0, and the second as $1", "write {1} and {2} in the script, or give the shell a name first: sh -c 'COMMAND' sh")
+		} else {
+			c.Warn("the shell gets the line as $0, and $1 is empty", "write {} in the script, or give the shell a name first: sh -c 'COMMAND' sh {}")
+		}
 	}
 }
 
