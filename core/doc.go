@@ -65,7 +65,7 @@
 //
 //  12. node/work/agent.go connects the runner to the leader, alike on members and workers.
 //  13. tasks/runner records its intent on disk, so that a crash cannot start a --once task twice.
-//  14. daemon/taskfiles brings the task's files, which are too large for the log.
+//  14. daemon/taskfiles brings the task's files, which are too large for the log, and daemon/inputs those of --from.
 //  15. daemon/executor/exec.go builds the wire.RunnerExec, with the secrets that the protocols never see.
 //  16. daemon/policy/policy.go chooses the command and the user for it, by this machine's hb.toml.
 //  17. tasks/runnerd starts the process. It is a process of its own, so that tasks outlive an upgrade.

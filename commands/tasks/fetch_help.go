@@ -1,10 +1,15 @@
 package tasks
 
 const fetchHelp = `Copies files from a task's directory to this machine. A task has such a
-directory only if it was submitted with --send or --fetch (see hb help run). For
-any other task, hb exits 66. You get the files of the last attempt. They expire
-together with the task's output. If you give the name of a schedule, you get the
-files of its last run. The name of your own tasks stands for the last of them.
+directory only if it was submitted with --send, --fetch or --from (see hb help
+run). You get the files of the last attempt. They expire together with the
+task's output. If you give the name of a schedule, you get the files of its last
+run. The name of your own tasks stands for the last of them.
+
+If the task's owner or an administrator has retried the task, you get the files
+of its newest success, or else of its newest attempt. hb chooses them for each
+element on its own, and says which retries it has used. The ID of a retry leads
+to later retries, but never back to an earlier result.
 
 Normally the machine that ran the task must be up. But if the task ran on a
 worker or had --replicate, members have a copy of its --fetch files. You can
@@ -42,10 +47,20 @@ for the input line without its extension. If PATH is "{.}.mp3" and a line is
 
 If some results are missing, hb copies the rest, and says how many it has
 fetched. hb also names the elements that have not succeeded, because their files
-may be incomplete. It then exits 75 if some elements have not ended yet, and 1 if
-some have failed. It also exits 1 if a task with --all has failed because it did
-not reach a member. If the files of some elements are lost, hb prints a command
+may be incomplete. It exits 0 only if all elements have succeeded, and all their
+results have arrived. If the files of some elements are lost, hb prints a command
 that runs these elements again.
+
+EXIT CODES FOR MISSING RESULTS
+
+    1    some elements have failed, were cancelled or never started; or a task
+         with --all has failed because it did not reach a member
+    66   the task has no directory, or has not left the file; or the files have
+         expired, are lost, or may be damaged
+    75   some elements have not ended, or the machine with the files is down
+
+For a task without elements, hb exits 0 if the files have arrived, even if the
+task has failed. It then warns that they may be incomplete.
 
 WHEN A FILE EXISTS ALREADY
 

@@ -69,6 +69,9 @@ ended, if you give its ID and a machine that has the output can be reached. For
 a name, or a task that has not ended, add --stale. hb then takes the last run
 that this node knows of.
 
+The output of a task is always its own. If the task was retried, hb names the
+newest retry on stderr.
+
 hb logs and hb task logs are the same.
 
 Examples:

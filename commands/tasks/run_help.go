@@ -100,7 +100,8 @@ With --after ID, your task starts once the task with that ID has succeeded. If
 that other task does not succeed, hb cancels yours, and also any task that is
 waiting for yours. If the other task has already failed, hb refuses your
 submission. With --after-ended ID, your task starts when the other task has
-ended, whatever the result.
+ended, whatever the result. --from also passes on the other task's files; see
+TAKING THE RESULTS OF OTHER TASKS.
 
 --at starts the task at a time of day, in the time zone of the machine where you
 type the command. --in starts it after a delay:
@@ -252,8 +253,9 @@ It shows no estimate while it cannot tell.
 
 SENDING FILES
 
-If you give --send or --fetch, each attempt runs in a new directory, called the
-task's directory. At the start, it holds only what you send.
+If you give --send, --fetch or --from, each attempt runs in a new directory,
+called the task's directory. At the start, it holds only what you send, and what
+--from names.
 
 --send copies files and directories. It preserves permissions, timestamps,
 symbolic links and sparse files. A file keeps its relative path: in/a.wav
@@ -272,11 +274,12 @@ another member gets a safety copy while the task runs. Until then, the task
 needs your member: if that fails, whatever has not started waits for it. hb
 submit makes the safety copy first.
 
---exclude leaves files out of --send and --fetch. A pattern without a slash,
-like '*.o', matches names at any depth. A pattern with a slash, like 'src/*.o',
-matches paths relative to the task's directory. The wildcards are those of
-rsync: *, ?, [a-z], [!a-z] and [[:digit:]]. As in rsync, a final slash limits a
-pattern to directories: build/ does not match a file or a link called build.
+--exclude leaves files out of --send, --fetch and --from. A pattern without a
+slash, like '*.o', matches names at any depth. A pattern with a slash, like
+'src/*.o', matches paths relative to the task's directory. The wildcards are
+those of rsync: *, ?, [a-z], [!a-z] and [[:digit:]]. As in rsync, a final slash
+limits a pattern to directories: build/ does not match a file or a link called
+build.
 
 FETCHING FILES
 
@@ -307,6 +310,38 @@ error.
 With --each or --array, hb does not copy the files of a cancelled element,
 because they may be cut off. hb fetch still gets them. "hb help fetch" also
 explains when hb replaces your existing files.
+
+TAKING THE RESULTS OF OTHER TASKS
+
+--from ID starts your task once the task ID has succeeded, as --after does, and
+puts that task's results into your task's directory. The results are the files
+that its --fetch names, or all its files if it has no --fetch. They keep the
+paths that they had in its directory, whatever the TO of a --fetch says. Each
+element gets a directory of its own, as under FETCHING FILES. You need the right
+to fetch the files. They go from machine to machine, and not through yours.
+
+If the other task was retried, hb takes the newest success of each element. Your
+task then waits for the retries that have not ended, and is refused only if some
+element has not succeeded anywhere.
+
+--from ID:PATH takes only PATH, which may be a pattern. With --each, hb fills
+the placeholders in PATH with the line of your task, so each line gets only its
+own file. That file may be among the results of any element, or in the directory
+of the element with the same line. With --array, you can use {#}. These are the
+usual forms:
+
+    ID:{}.clean    the file of the same line, from a list
+    ID:parts/{}    one of the files that a single task has made
+    ID:{#}/out     the file out of the element with the same number
+
+Without --each, PATH means what it does for hb fetch. You may repeat --from, and
+combine it with --send. Your task fails with exit code 125 before it starts if
+two sources have a file at the same path, or if a result is missing.
+
+The results do not expire while your task waits or runs. If their machine is
+down, your task waits, and hb task show says so. If they are lost, your task
+fails, and its error has the command that makes them again. hb-batch(7) shows a
+pipeline, and how to resume it after a failure.
 
 IF RESULTS ARE LOST
 

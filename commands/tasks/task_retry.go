@@ -56,8 +56,17 @@ func retryBody(c *call.Call) (body api.RetryBody, err error) {
 }
 
 const retryHelp = `Submits a copy of a task that has ended, and prints the new ID. The new task
-does not inherit --key, --after, --after-ended or the start time from the old
-one. If the task has not ended, hb exits 1.
+does not inherit --key, --after-ended or the start time from the old one. If the
+task has not ended, hb exits 1.
+
+The old ID leads to the retry: hb fetch and --from take its results, and hb task
+show links both tasks. The old task keeps its own status and output, so wait for
+the new ID. Only the retries of the task's owner or of an administrator count.
+
+A retry keeps the order of --after and --from. It waits for the newest retries
+of the tasks that the old one has waited for. If one of those has ended without
+success, hb exits 1 and starts nothing. A task that has expired does not count,
+unless --from needs its files; hb then exits 66.
 
 The retry uses the files of --send as they were first sent. If you have repaired
 a file since, repeat the original command for that file instead. hb keeps sent
@@ -70,10 +79,20 @@ example, if the task had gpu=1, it still has that GPU after --need mem=32G. The
 value 0 removes a reservation or a limit, as in --need gpu=0, --time-limit 0 or
 --parallel 0.
 
-For a task with elements (--each, --array or --all), --failed runs only the
-elements that did not succeed or never started. hb skips an element whose result
-is unknown, because that element may still be running on a member that hb cannot
-reach. If there is nothing to run again, hb exits 1.
+--failed runs only what has not succeeded, in the task or in one of its retries,
+and is not being repeated already. For a task with elements (--each, --array or
+--all), those are single elements. hb skips an element whose result is unknown,
+because that element may still be running on a member that hb cannot reach. If
+one retry is already repeating all the rest, hb prints the ID of that retry.
+Otherwise, if there is nothing to run again, hb exits 1.
+
+--failed also resumes a pipeline, if you give it the ID of the last stage. It
+first repeats what has failed of the tasks that this stage has waited for with
+--after or --from, and of those before them, and names these retries on stderr.
+It repeats only your own tasks in this way. If one belongs to another user or
+has an unknown result, hb exits 1 and starts nothing. Flags such as --time-limit
+change only the task that you name. An earlier task keeps the limits of its
+newest retry, so to give it more, retry it first.
 
 --only runs the elements that you list, even if they have succeeded. Use it when
 their files are lost.

@@ -2,6 +2,7 @@ package client
 
 import (
 	"slices"
+	"strings"
 
 	"hb/core"
 	"hb/core/api"
@@ -29,6 +30,10 @@ func ColumnsOf(task *api.Task) *Columns {
 func (j *Job) Templates() (command, paths []string) {
 	for _, rule := range j.Fetch.Rules {
 		paths = append(paths, rule.Path, rule.To)
+	}
+	for _, word := range j.Spec.From {
+		_, path, _ := strings.Cut(word, ":")
+		paths = append(paths, path)
 	}
 	return slices.Concat(j.Argv, j.Spec.Argv, j.Spec.Args), paths
 }

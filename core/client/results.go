@@ -13,7 +13,6 @@ import (
 	"hb/core/api"
 	"hb/core/bundle"
 	"hb/core/fetch"
-	"hb/core/items"
 )
 
 // FetchPlan returns the job's plan as Spec.Fetch stores it, once the job is uploaded; nil if the
@@ -40,7 +39,7 @@ func (j *Job) checkSources() error {
 			return core.Faultf(core.CodeUsage, "--from %q: the path must be UTF-8", word).WithHint("a pattern can stand for the other bytes")
 		}
 		_, path, _ := strings.Cut(word, ":")
-		if !items.Marked(path) {
+		if !j.Columns.Marked(path) {
 			continue
 		}
 		for n := range j.Lines {

@@ -19,6 +19,7 @@
 //	retention   deleting those when they expire, or when the disk is full
 //	taskfiles   the files that were sent with tasks, and their copies
 //	handover    the copies of results that outlive their machine
+//	inputs      the results that an attempt takes with --from
 //	executor    attempts, and the runner process
 //	policy      what may run here, and as whom
 //	accounts    whether any member has the account of a submitter

@@ -87,7 +87,7 @@ func locate(rule Rule, index int, e Element) (Input, error) {
 // Select returns what --from takes for a PATH, which may be empty. Own is the line or the number of the element
 // that takes it, or else the zero value.
 func (c *Catalog) Select(word string, own items.Item) ([]Input, error) {
-	isOwn := own.Line != nil && items.Marked(word) || own.N > 0 && own.Fill(word) != word
+	isOwn := own.Line != nil && own.Columns.Marked(word) || own.N > 0 && own.Fill(word) != word
 	switch {
 	case word == "":
 		return c.results, nil

@@ -58,10 +58,15 @@ type Element struct {
 	Item items.Item
 	// Worker says that the result comes from a worker, which is trusted less than a member.
 	Worker bool
+	// Alone says that the results need no directory that keeps them apart from those of other elements.
+	Alone bool
 }
 
 // dir is the name of the directory that keeps the element's results apart from the others'.
 func (e Element) dir() string {
+	if e.Alone {
+		return ""
+	}
 	if e.Member != "" || e.Item.N == 0 {
 		return e.Member
 	}

@@ -89,7 +89,7 @@ func (o *Options) readFiles(job *client.Job) (err error) {
 		job.Send = append(job.Send, file)
 	}
 	if len(o.Exclude) > 0 && !job.OwnDirectory {
-		return call.Usagef("--exclude is for --send and --fetch")
+		return call.Usagef("--exclude is for --send, --fetch and --from")
 	}
 	job.Fetch, err = ParsePlan(o.Fetch, o.Exclude)
 	return err

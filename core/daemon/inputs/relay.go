@@ -93,7 +93,7 @@ func (s *Service) serve(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, err.Error(), http.StatusBadRequest)
 		return
 	}
-	t, err := s.task(r.Context(), id)
+	t, err := s.taker(r.Context(), id)
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusServiceUnavailable)
 		return

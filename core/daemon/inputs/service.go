@@ -60,7 +60,7 @@ func (s *Service) Each(ctx context.Context, a taskfiles.Attempt, unpack unpacker
 	if s.o.Worker {
 		return s.request(ctx, a, unpack)
 	}
-	t, err := s.task(ctx, a.Task)
+	t, err := s.taker(ctx, a.Task)
 	if err != nil {
 		return passing(err)
 	}

@@ -76,8 +76,13 @@ func (c *sourceCache) drop(key string) {
 	delete(c.reads, key)
 }
 
-// task returns this node's record of a task. That is recent enough, because the node has applied the grant of the
-// attempt that asks.
+// taker returns the record of the task that takes results. It reads linearizably, because a grant may arrive before
+// the entries of the log that have led to it.
+func (s *Service) taker(ctx context.Context, id core.TaskID) (*wire.Task, error) {
+	return service.Ask[*wire.Task](ctx, s.env, tasks.Get{Task: id})
+}
+
+// task returns this node's record of a task, which is recent enough after a call of taker.
 func (s *Service) task(ctx context.Context, id core.TaskID) (*wire.Task, error) {
 	return service.Ask[*wire.Task](ctx, s.env, tasks.Get{Task: id, Stale: true})
 }
@@ -145,8 +150,8 @@ func (s *Service) readSource(from *wire.Source, t *wire.Task, retries []*wire.Ta
 	}
 	if from.Element > 0 && (from.Path != "" || len(rules) == 0) {
 		rules = nil
-		for i, e := range elements { // as in hb fetch, it gets no folder
-			elements[i] = fetch.Element{Item: items.Item{Line: e.Item.Line}}
+		for i := range elements {
+			elements[i].Alone = true // as in hb fetch
 		}
 	}
 	src.catalog, err = fetch.NewCatalog(rules, elements)
