@@ -54,9 +54,10 @@ type Collision struct {
 func (c *Collision) Error() string { return fmt.Sprintf("two sources have the path %s", c.Path) }
 
 // Add unpacks what a bundle has of a graft, and returns the number of its entries. It ignores what the filter
-// excludes, and refuses anything else. The Unpacker's Sent and Spares do not learn of these files.
-func (m *Merger) Add(r io.Reader, g Graft) (entries int, err error) {
-	m.u.Sent, m.u.Spares = nil, nil
+// excludes, and refuses anything else. The Unpacker's Sent and Spares do not learn of these files, and reserve
+// takes the place of its Reserve.
+func (m *Merger) Add(r io.Reader, g Graft, reserve func(bytes int64) error) (entries int, err error) {
+	m.u.Unpacker = Unpacker{Owner: m.u.Owner, Reserve: reserve}
 	err = Walk(r, func(e *Entry) error {
 		if e.Skipped != "" || e.Warning != "" {
 			return core.Faultf(core.CodeBadInput, "%s", e.Skipped+e.Warning)

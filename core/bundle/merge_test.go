@@ -55,11 +55,11 @@ func TestMergerTakesOnlyWhatAGraftNames(t *testing.T) {
 		}
 		m := Unpacker{}.NewMerger(root)
 		err = m.Unpack(archiveWith(t, "sent"))
-		_, added := m.Add(archiveWith(t, "out/ out/a out/link->."), Graft{Source: "a", Path: "out"})
+		_, added := m.Add(archiveWith(t, "out/ out/a out/link->."), Graft{Source: "a", Path: "out"}, nil)
 		if err != nil || added != nil {
 			t.Fatal(err, added)
 		}
-		_, err = m.Add(archiveWith(t, c.entries), c.graft)
+		_, err = m.Add(archiveWith(t, c.entries), c.graft, nil)
 		got := filesIn(root)
 		if collision, ok := errors.AsType[*Collision](err); ok {
 			got = "collision at " + collision.Path + " with " + collision.First

@@ -2,7 +2,6 @@ package control
 
 import (
 	"context"
-	"strings"
 
 	"hb/core"
 	"hb/core/api"
@@ -18,7 +17,7 @@ func countAttempts(tally exclude.Tally, tasks ...*wire.Task) {
 		for _, a := range t.Attempts {
 			r := a.Result
 			hasEnded := r != nil && !r.Lost && (!r.Cancelled || r.Unstarted)
-			if hasEnded && r.Error != core.FilesLost && !strings.HasPrefix(r.Error, core.NoInputs) {
+			if hasEnded && r.Error != core.FilesLost && !ledger.LacksInputs(t.Spec, r) {
 				tally.Add(core.NodeID(a.Node), !r.Good())
 			}
 		}

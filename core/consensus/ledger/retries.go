@@ -2,6 +2,7 @@ package ledger
 
 import (
 	"slices"
+	"strings"
 
 	"google.golang.org/protobuf/proto"
 
@@ -39,6 +40,12 @@ func SourceID(source *wire.Source) core.TaskID {
 // GetsFiles reports whether the directory of a task starts with files, either sent or from other tasks.
 func GetsFiles(spec *wire.Spec) bool {
 	return len(spec.GetFiles().GetId()) > 0 || len(spec.GetFrom()) > 0
+}
+
+// LacksInputs reports whether an attempt has failed because it could not get the results that its task takes. That says
+// nothing against its machine.
+func LacksInputs(spec *wire.Spec, r *wire.Result) bool {
+	return len(spec.GetFrom()) > 0 && strings.HasPrefix(r.GetError(), core.NoInputs)
 }
 
 // Retries returns the retries of an original that are in the ledger, in the order of their submits.

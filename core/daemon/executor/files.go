@@ -42,6 +42,7 @@ func (f *attemptFiles) fetch(order node.FetchFiles, as policy.Account) {
 		}
 		return as.User
 	}}
+	attempt.Evict = func(lack error) { f.evict(lack, g.Spec) }
 	ctx, cancel := context.WithCancel(f.env.Context)
 	f.preparing.Store(fence, cancel)
 	f.env.Go(func() {

@@ -29,18 +29,26 @@ type InputError struct {
 // Error implements error.
 func (e *InputError) Error() string { return core.NoInputs + e.Why }
 
-// addInputs unpacks the results that an attempt takes.
-func (m *Manager) addInputs(ctx context.Context, a Attempt, merger *bundle.Merger) error {
-	if len(a.Spec.From) == 0 {
-		return nil
+// addInputs unpacks the results that an attempt takes, and returns their size. That is not known before, so it
+// makes room file by file.
+func (m *Manager) addInputs(ctx context.Context, a Attempt, merger *bundle.Merger, reserve func(bytes int64) error) (size int64, err error) {
+	makeRoom := func(bytes int64) error {
+		size += bytes
+		err := reserve(bytes)
+		if !lacksRoom(err) {
+			return err
+		}
+		a.Evict(err)
+		return reserve(bytes)
 	}
-	return m.Inputs.Each(ctx, a, func(g bundle.Graft, r io.Reader) error {
-		entries, err := merger.Add(contextReader{ctx, r}, g)
+	err = m.Inputs.Each(ctx, a, func(g bundle.Graft, r io.Reader) error {
+		entries, err := merger.Add(contextReader{ctx, r}, g, makeRoom)
 		if err == nil && entries == 0 && g.Filter.Pattern != "" {
 			return &InputError{Why: fmt.Sprintf("task %s has left no file that matches the pattern", g.Source), Detail: g.Filter.Pattern, Final: true}
 		}
 		return unpackError(g, err)
 	})
+	return size, err
 }
 
 // unpackError turns an error that another attempt would meet, too, into an *InputError.

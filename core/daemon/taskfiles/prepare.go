@@ -25,6 +25,8 @@ type Attempt struct {
 	Slots int // see runner.Fetch
 	// User returns the owner of its files, or nil for this process's user. It may block.
 	User func() *wire.RunnerUser
+	// Evict deletes old results to end a lack of room. It is needed only with --from.
+	Evict func(lack error)
 }
 
 // Prepare fetches the files, input and line of an attempt, and unpacks the files in its directory.
@@ -176,23 +178,20 @@ func (m *Manager) fill(ctx context.Context, a Attempt, owner *bundle.Owner, from
 		return nil
 	}
 	var sent bundle.Manifest
-	var reserved int64
-	count := func(bytes int64) error {
-		reserved += bytes
-		return reserve(bytes)
-	}
-	merger := bundle.Unpacker{Owner: owner, Reserve: count, Sent: &sent, Spares: loan}.NewMerger(root)
+	merger := bundle.Unpacker{Owner: owner, Reserve: reserve, Sent: &sent, Spares: loan}.NewMerger(root)
 	defer merger.Close()
 	if from.r != nil {
 		if err := merger.Unpack(contextReader{ctx, from.r}); err != nil {
 			return err
 		}
 	}
-	reserved = 0
-	if err := m.addInputs(ctx, a, merger); err != nil {
-		return err
+	if len(a.Spec.From) > 0 {
+		taken, err := m.addInputs(ctx, a, merger, reserve)
+		if err != nil {
+			return err
+		}
+		m.footprint.add(fence, int64(min(from.size, blobs.MaxSize))+taken)
 	}
-	m.footprint.add(fence, int64(min(from.size, blobs.MaxSize))+reserved)
 	if err := merger.Finish(); err != nil {
 		return err
 	}

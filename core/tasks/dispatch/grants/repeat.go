@@ -7,6 +7,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/tasks/dispatch/task"
 	"hb/core/wire"
 )
 
@@ -73,7 +74,7 @@ func (tr *Tracker) sendGrant(now core.Instant, g *Grant) {
 		LocalKey:      key,
 		DirectoryOf:   tr.opt.Ledger().DirectoryOf(t),
 		RoomElsewhere: tr.opt.RoomElsewhere(now, g.Run),
-		Crowded:       g.Payload.Total() > 0 && tr.opt.Crowded(g.Spec, core.NodeID(t.Target)),
+		Crowded:       task.NeedsRoom(g.Spec, g.Payload) && tr.opt.Crowded(g.Spec, core.NodeID(t.Target)),
 	}})
 }
 

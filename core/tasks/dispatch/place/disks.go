@@ -108,7 +108,7 @@ func (c *Chooser) IsCrowded(spec *wire.Spec, target core.NodeID) bool {
 
 // HasRoomElsewhere reports whether another host than that of a run may have room for its files.
 func (c *Chooser) HasRoomElsewhere(now core.Instant, run *fleet.Run) bool {
-	if run.Payload.Total() == 0 || run.Spec.All {
+	if !task.NeedsRoom(run.Spec, run.Payload) || run.Spec.All {
 		return false
 	}
 	return slices.ContainsFunc(c.fleet.Hosts(), func(h *fleet.Host) bool {

@@ -48,7 +48,7 @@ func (c *Chooser) LearnResult(now core.Instant, run *fleet.Run, t *wire.Task, r 
 	} else {
 		result.Failure = ledger.Ending(r)
 	}
-	hadChoice := run.Spec.On == "" && !run.Spec.All && !c.hasFoundNoRoom(now, run, r)
+	hadChoice := run.Spec.On == "" && !run.Spec.All && !c.hasFoundNoRoom(now, run, r) && !ledger.LacksInputs(run.Spec, r)
 	if r.Good() || hadChoice && !task.IsAlarm(c.opt.Ledger(), t) {
 		c.failures.Record(now, run.Series, result)
 		isFailing = c.isFailing(now, h, run.Series, run.Spec)
@@ -63,7 +63,7 @@ func (c *Chooser) LearnResult(now core.Instant, run *fleet.Run, t *wire.Task, r 
 // either. That says nothing against its host.
 func (c *Chooser) hasFoundNoRoom(now core.Instant, run *fleet.Run, r *wire.Result) bool {
 	endedInPreparation := r.Exit == int32(core.CodeTaskLost) && r.StartedNanos == 0 && !r.Unstarted
-	return endedInPreparation && run.Payload.Total() > 0 && !c.HasRoomElsewhere(now, run)
+	return endedInPreparation && task.NeedsRoom(run.Spec, run.Payload) && !c.HasRoomElsewhere(now, run)
 }
 
 // forgive clears a host after a success there. A task with --on checks a repair, and counts for the

@@ -21,6 +21,10 @@ func BringsFiles(s *wire.Spec) bool {
 	return len(s.GetFiles().GetId()) > 0 || len(s.GetInput().GetId()) > 0 || s.GetEnvironment() != nil
 }
 
+// NeedsRoom reports whether a task with a payload needs room on a disk. The size of what it takes with --from
+// is unknown, and so no part of the payload.
+func NeedsRoom(s *wire.Spec, p Payload) bool { return p.Total() > 0 || len(s.GetFrom()) > 0 }
+
 // HasKeys reports whether a task has an exclusive or at-most key.
 func HasKeys(s *wire.Spec) bool { return s.Leased() }
 
