@@ -107,6 +107,7 @@ func figures() []figure {
 		{name: "lines", measure: (*bench).listToWorker, long: true},
 		{name: "network", measure: (*bench).listsOnANetwork, long: true},
 		{name: "spares", measure: (*bench).sharedFiles, long: true},
+		{name: "pipeline", measure: (*bench).pipeline, long: true},
 		{name: "retention", measure: (*bench).retention, long: true},
 		{name: "page", measure: (*bench).page, long: true},
 		{name: "crowd", measure: (*bench).crowded, long: true},
@@ -142,7 +143,7 @@ func main() {
 	strict := flag.Bool("strict", false, "exit 1 when a goal is missed")
 	flag.IntVar(&b.ended, "ended", 100_000, "for the figures retention and page, how many tasks have ended")
 	flag.StringVar(&b.serf, "serf", os.Getenv("SERF"), "put as many agents of serf, this `PROGRAM`, beside the crowd (default: $SERF)")
-	part := flag.String("part", ".", "take only the parts ("+partNames()+") of the crowd's table, the workloads of balance, or the scenes of busy, thin, uneven, sizes, network and spares, that match this `REGEXP`")
+	part := flag.String("part", ".", "take only the parts ("+partNames()+") of the crowd's table, the workloads of balance, or the scenes of busy, thin, uneven, sizes, network, spares and pipeline, that match this `REGEXP`")
 	flag.StringVar(&b.plot, "plot", "", "draw the figure balance into this SVG `FILE`")
 	flag.Usage = tellUsage
 	flag.Parse()
