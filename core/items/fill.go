@@ -113,6 +113,18 @@ func (i Item) FillAll(words []string) {
 	}
 }
 
+// Replacer returns a replacer that does what Fill does for an item without columns.
+//
+// Deprecated: Use FillAll, which also fills the placeholders of columns.
+func (i Item) Replacer() *strings.Replacer {
+	pairs := []string{"{#}", i.Fill("{#}")}
+	for _, modifier := range modifiers() {
+		text := "{" + modifier + "}"
+		pairs = append(pairs, text, i.Fill(text))
+	}
+	return strings.NewReplacer(pairs...)
+}
+
 // A filler fills the marks of one item. It copies and splits the line when a mark first needs that.
 type filler struct {
 	Item
