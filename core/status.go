@@ -66,10 +66,6 @@ const CrowdedDiskStall = time.Hour
 // FilesLost is the error of an attempt whose sent files no member has. The attempt's machine is not at fault.
 const FilesLost = "its files are lost: no member has them any more"
 
-// NoInputs begins the error of an attempt that cannot get the results of the tasks that --from names. The
-// attempt's machine is not at fault.
-const NoInputs = "--from: "
-
 // MaxSlots is how many slots of a machine the leader uses, however many the machine reports.
 const MaxSlots = 1024
 

@@ -59,6 +59,9 @@ func (r *fetchReporter) followRetries(ctx context.Context, cl *client.Client, ta
 		if !api.IsFinal(retry.Status) {
 			r.waitFor = append(r.waitFor, retry.ID)
 		}
+		if !used[retry.ID] && !api.IsFinal(retry.Status) && newest.Status == api.Succeeded {
+			r.note(fmt.Sprintf("the retry %s has not ended, so hb takes the results of an earlier success", retry.ID))
+		}
 	}
 	if len(retries) > 0 {
 		r.note(fmt.Sprintf("task %s was repeated, so hb takes the newer results of %s", task.ID, hostlist.Some(retries)))

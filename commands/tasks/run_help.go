@@ -99,9 +99,10 @@ WHEN A TASK STARTS
 With --after ID, your task starts once the task with that ID has succeeded. If
 that other task does not succeed, hb cancels yours, and also any task that is
 waiting for yours. If the other task has already failed, hb refuses your
-submission. With --after-ended ID, your task starts when the other task has
-ended, whatever the result. --from also passes on the other task's files; see
-TAKING THE RESULTS OF OTHER TASKS.
+submission, unless a retry has succeeded in its place, or still may. With
+--after-ended ID, your task starts when the other task has ended, whatever the
+result. --from also passes on the other task's files; see TAKING THE RESULTS OF
+OTHER TASKS.
 
 --at starts the task at a time of day, in the time zone of the machine where you
 type the command. --in starts it after a delay:
@@ -321,22 +322,29 @@ element gets a directory of its own, as under FETCHING FILES. You need the right
 to fetch the files. They go from machine to machine, and not through yours.
 
 If the other task was retried, hb takes the newest success of each element. Your
-task then waits for the retries that have not ended, and is refused only if some
-element has not succeeded anywhere.
+task then waits for the retries that have not ended, and is refused or cancelled
+only if some element has not succeeded anywhere. Give the first ID, because that
+of a retry stands only for the elements which it has repeated. All elements of
+your task take the results that were the newest when your task began, unless
+those cannot be had. A retry of your task takes those of its own beginning.
 
 --from ID:PATH takes only PATH, which may be a pattern. With --each, hb fills
 the placeholders in PATH with the line of your task, so each line gets only its
-own file. That file may be among the results of any element, or in the directory
-of the element with the same line. With --array, you can use {#}. These are the
-usual forms:
+own file. hb looks for that file among the paths that the other task's --fetch
+names, and in the directory of its element with the same line. If several
+elements have the path, that element comes first. With --array, you can use {#}.
+These are the usual forms:
 
     ID:{}.clean    the file of the same line, from a list
     ID:parts/{}    one of the files that a single task has made
     ID:{#}/out     the file out of the element with the same number
 
-Without --each, PATH means what it does for hb fetch. You may repeat --from, and
-combine it with --send. Your task fails with exit code 125 before it starts if
-two sources have a file at the same path, or if a result is missing.
+Otherwise hb takes PATH from each element, as hb fetch does. But if the other
+task's --fetch names PATH for only some lines, hb takes it from those. You may
+repeat --from, and combine it with --send. Your task fails with exit code 125
+before it starts if two sources have a file at the same path, or if a result is
+missing. It also fails if a symbolic link points to a file that it does not
+take.
 
 The results do not expire while your task waits or runs. If their machine is
 down, your task waits, and hb task show says so. If they are lost, your task

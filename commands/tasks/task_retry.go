@@ -1,10 +1,14 @@
 package tasks
 
 import (
+	"context"
+	"strings"
+
 	"hb/commands/call"
 	"hb/commands/tasks/follow"
 	"hb/commands/tasks/taskopt"
 	"hb/core/api"
+	"hb/core/client"
 )
 
 func runTaskRetry(c *call.Call) error {
@@ -32,9 +36,21 @@ func runTaskRetry(c *call.Call) error {
 		return follow.ExplainOpen(ctx, cl, id, err)
 	}
 	if old, err := cl.Task(ctx, id); err == nil {
+		warnOfDroppedOrder(ctx, c, cl, old, got.Task)
 		follow.NoteSentFiles(c.Console(), old)
 	}
 	return printSubmitted(c, got)
+}
+
+// warnOfDroppedOrder warns if a node of hb 0.12 has made a retry that ignores the order of the old task.
+func warnOfDroppedOrder(ctx context.Context, c *call.Call, cl *client.Client, old *api.Task, id string) {
+	if old.Status != api.Cancelled || len(old.After) == 0 || len(old.Attempts)+len(old.Elements) > 0 {
+		return
+	}
+	retry, err := cl.Task(ctx, id)
+	if err == nil && retry.RetryOf == "" && len(retry.After) == 0 {
+		c.Warn("the new task starts at once: it does not wait for "+strings.Join(old.After, ", "), "a retry keeps the order once all members run hb 0.13")
+	}
 }
 
 // retryBody reads the flags of hb task retry.
@@ -59,9 +75,10 @@ const retryHelp = `Submits a copy of a task that has ended, and prints the new I
 does not inherit --key, --after-ended or the start time from the old one. If the
 task has not ended, hb exits 1.
 
-The old ID leads to the retry: hb fetch and --from take its results, and hb task
-show links both tasks. The old task keeps its own status and output, so wait for
-the new ID. Only the retries of the task's owner or of an administrator count.
+The old ID leads to the retry: hb fetch and --from take its results, --after
+accepts its success, and hb task show links both tasks. The old task keeps its
+own status and output, so wait for the new ID, and cancel that. Only the retries
+of the task's owner or of an administrator count.
 
 A retry keeps the order of --after and --from. It waits for the newest retries
 of the tasks that the old one has waited for. If one of those has ended without
@@ -91,8 +108,8 @@ first repeats what has failed of the tasks that this stage has waited for with
 --after or --from, and of those before them, and names these retries on stderr.
 It repeats only your own tasks in this way. If one belongs to another user or
 has an unknown result, hb exits 1 and starts nothing. Flags such as --time-limit
-change only the task that you name. An earlier task keeps the limits of its
-newest retry, so to give it more, retry it first.
+change only the task that you name. An earlier task keeps its start time, and
+the limits of its newest retry. To give it more, retry it first.
 
 --only runs the elements that you list, even if they have succeeded. Use it when
 their files are lost.

@@ -410,7 +410,7 @@ type Task struct {
 	// RetryOf is the task that this one, or the task of this element, repeats.
 	RetryOf string `json:"retry_of,omitempty"`
 	// RetriedAs lists the later retries that its owner or an administrator has asked for, the oldest first.
-	// Only GET /v1/tasks/ID tells it.
+	// Only GET /v1/tasks/ID and a cancellation tell it.
 	RetriedAs []Retry `json:"retried_as,omitempty"`
 	// Transfer names the transfer of files for which the task or one of its elements waits.
 	Transfer string `json:"transfer,omitempty"`
@@ -456,12 +456,6 @@ type Task struct {
 	ElementResults *ElementResults `json:"element_results,omitempty"`
 	// ElementPage is absent unless the request has limited the elements.
 	ElementPage *ElementPage `json:"element_page,omitempty"`
-}
-
-// Retry is a task or an element that repeats another.
-type Retry struct {
-	ID     string `json:"id"`
-	Status string `json:"status"`
 }
 
 // Output is the shape hb.output/1: a piece of a task's output. The last line of the stream

@@ -14,6 +14,7 @@ import (
 type Merger struct {
 	u       unpacker
 	sources map[string]string // the Graft.Source of each file and link that Add has made
+	loose   []string          // the symbolic links whose targets were not in their own bundles
 }
 
 // NewMerger returns a Merger for a directory. The caller must close it.
@@ -71,6 +72,10 @@ func (m *Merger) Add(r io.Reader, g Graft, reserve func(bytes int64) error) (ent
 		}
 		entries++
 		e.Name = path.Join(g.Folder, name)
+		target := path.Join(path.Dir(name), e.Link)
+		if e.Link != "" && !(Part{Path: g.Path, Filter: g.Filter}).Covers(target, true) {
+			m.loose = append(m.loose, e.Name)
+		}
 		if e.SameAs != "" {
 			first, err := g.pathOf(e.SameAs)
 			if err != nil {
@@ -104,6 +109,17 @@ func (m *Merger) add(e *Entry, source string) error {
 		m.sources[e.Name] = source
 	}
 	return err
+}
+
+// Dangling returns a symbolic link that Add has made, and whose target it has left out and no other bundle has.
+// It returns "" if there is none.
+func (m *Merger) Dangling() (name, source string) {
+	for _, name := range m.loose {
+		if _, err := m.u.into.Stat(name); err != nil {
+			return name, m.sources[name]
+		}
+	}
+	return "", ""
 }
 
 // Finish gives the directories their modes and times. It is called after the last bundle.

@@ -9,6 +9,7 @@ import (
 	"hb/core"
 	"hb/core/api"
 	"hb/core/consensus/ledger"
+	"hb/core/node/status"
 	"hb/core/node/tasks"
 	"hb/core/tasks/lineage"
 	"hb/core/wire"
@@ -171,6 +172,9 @@ func (p *retryPlan) follow(t, before *wire.Task) (awaited [][]byte, err error) {
 		case try.State == lineage.Unknown:
 			return nil, core.Faultf(core.CodeNo, "task %s waits for task %s, whose result is unknown: it may still run on a lost machine", ledger.Name(t), ledger.Name(recordOf(try))).
 				WithHint("if it may run twice, repeat it first: hb task retry %s", ledger.Name(f.whole))
+		case !p.knowsRetries():
+			return nil, core.Faultf(core.CodeNo, "task %s waits for task %s, which has not succeeded", ledger.Name(t), ledger.Name(try.Task)).
+				WithHint("hb follows retries only once all members run hb 0.13; until then, submit the task again with --after and the ID of a retry")
 		case !p.resume:
 			return nil, core.Faultf(core.CodeNo, "task %s waits for task %s, which has not succeeded", ledger.Name(t), ledger.Name(try.Task)).
 				WithHint("hb task retry --failed %s also repeats what has failed before it", ledger.Name(t))
@@ -183,6 +187,12 @@ func (p *retryPlan) follow(t, before *wire.Task) (awaited [][]byte, err error) {
 	}
 	id, err := p.addEarlier(t, f, units, failed)
 	return append(awaited, id[:]), err
+}
+
+// knowsRetries reports whether the cluster records which task a retry repeats.
+func (p *retryPlan) knowsRetries() bool {
+	view, err := one[status.MembersView](p.ctx, p.server, status.GetMembers{})
+	return err != nil || view.Features >= core.FeaturesPipelines // after an error, the submit fails
 }
 
 // addEarlier adds a step that repeats some units of a task that t waits for, and returns the step's ID.
@@ -204,7 +214,8 @@ func (p *retryPlan) addEarlier(t *wire.Task, f family, units, failed []lineage.U
 		return step.Task, err
 	}
 	step.Spec.Avoid = p.avoidedBy(f.whole, units)
-	if n := len(f.retries); n > 0 { // the caller cannot give this task the limits that an earlier retry has needed
+	step.Spec.AtNanos = f.whole.Spec.AtNanos // the caller has not asked to run this task before its time
+	if n := len(f.retries); n > 0 {          // the caller cannot give this task the limits that an earlier retry has needed
 		newest := f.retries[n-1].Spec
 		step.Spec.TimeLimitNanos, step.Spec.Need, step.Spec.Priority = newest.TimeLimitNanos, newest.Need, newest.Priority
 	}

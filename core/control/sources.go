@@ -1,7 +1,9 @@
 package control
 
 import (
+	"bytes"
 	"context"
+	"fmt"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -24,7 +26,7 @@ func sourcesFrom(words []string) (sources []*wire.Source, _ *core.Fault) {
 		id, err := parseTask(name)
 		switch {
 		case err != nil:
-			return nil, core.Faultf(core.CodeUnheard, "--from: there is no task %q", name).WithHint("hb tasks lists them")
+			return nil, core.Faultf(core.CodeUnheard, "--from needs the ID of a task, and %q is none", name).WithHint("hb tasks lists the IDs")
 		case hasPath && !filepath.IsLocal(path):
 			return nil, core.Faultf(core.CodeUsage, "--from %s: a path inside that task's directory must follow the colon, like out/result", word)
 		}
@@ -69,13 +71,55 @@ func (s server) resolveSources(ctx context.Context, spec *wire.Spec) error {
 		id, original := ledger.WholeID(t), ledger.OriginalOf(t)
 		source.Task, source.Element, source.Original = id[:], t.N, original[:]
 		spec.Follows = appendID(spec.Follows, t.Id)
-		awaited, err := r.awaitedFor(t)
+		awaited, ended, err := r.awaitedFor(t)
 		if err != nil {
 			return err
 		}
 		spec.After = appendID(spec.After, awaited...)
+		spec.AfterEnded = appendID(spec.AfterEnded, ended...)
 	}
 	return nil
+}
+
+// followRetries has a new task wait for the retries of the tasks in its --after that have not succeeded. It
+// reports whether there are any.
+func (s server) followRetries(ctx context.Context, spec *wire.Spec) (found bool) {
+	r := records{s, ctx}
+	var after [][]byte
+	for _, id := range spec.After {
+		awaited := [][]byte{id}
+		t, err := r.task(core.TaskID(id))
+		if err == nil && ledger.IsFinal(t.Status) && t.Status != ledger.Succeeded {
+			awaited, _, err = r.awaitedFor(t)
+		}
+		if err != nil {
+			return false
+		}
+		found = found || len(awaited) != 1 || !bytes.Equal(awaited[0], id)
+		after = appendID(after, awaited...)
+	}
+	if found {
+		spec.Follows, spec.After = ledger.Predecessors(spec), after
+	}
+	return found
+}
+
+// partialSources returns a warning for each source that is a retry of only a part of its original.
+func (s server) partialSources(ctx context.Context, spec *wire.Spec) (warnings []string) {
+	r := records{s, ctx}
+	for _, source := range spec.From {
+		if source.Element > 0 || bytes.Equal(source.Task, source.Original) {
+			continue
+		}
+		retry, _ := r.task(core.TaskID(source.Task)) // without both records there is no warning
+		original, _ := r.task(core.TaskID(source.Original))
+		part, all := retry.GetSpec().GetArray(), original.GetSpec().GetArray()
+		if part > 0 && part < all {
+			warnings = append(warnings, fmt.Sprintf("--from %s takes only the %d of %d elements that this retry has repeated; --from %s takes the newest results of all",
+				source.Name(), part, all, ledger.Name(original)))
+		}
+	}
+	return warnings
 }
 
 // source returns the task or the element that a source names.
@@ -93,19 +137,23 @@ func (r records) source(source *wire.Source) (*wire.Task, error) {
 
 // awaitedFor returns the tasks that must succeed before t and its retries have all results. If they cannot get
 // them any more, the list has a task that has failed. The log then refuses the new task, unless it has a key
-// that is known.
-func (r records) awaitedFor(t *wire.Task) (ids [][]byte, err error) {
+// that is known. The tasks in ended only repeat what has succeeded, so their failure does no harm.
+func (r records) awaitedFor(t *wire.Task) (ids, ended [][]byte, err error) {
 	f, err := r.family(t)
 	if err != nil || len(f.retries) == 0 {
-		return [][]byte{t.Id}, err
+		return [][]byte{t.Id}, nil, err
 	}
 	units, err := r.units(f)
 	for _, u := range units {
-		if try := u.Standing(); try.State != lineage.Succeeded && try.State != lineage.Skipped {
+		switch try := u.Standing(); {
+		case try.State == lineage.Succeeded, try.State == lineage.Skipped:
+		case u.Result().State == lineage.Succeeded:
+			ended = appendID(ended, awaitedID(f, try))
+		default:
 			ids = appendID(ids, awaitedID(f, try))
 		}
 	}
-	return ids, err
+	return ids, ended, err
 }
 
 // awaitedID returns the ID to wait for in place of a family's task or element, given a try of one of its units.

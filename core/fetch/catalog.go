@@ -30,13 +30,36 @@ func (l Location) arrival() string { return path.Join(l.Folder, l.Path) }
 // are tried.
 type Input []Location
 
+// A Selection is what one --from takes.
+type Selection struct {
+	Inputs []Input
+	// Any says that the inputs are the elements which may have a path, so only one of them need exist.
+	Any bool
+}
+
+// anyOf returns the selection of a path that has the given locations, in one or more elements.
+func anyOf(locations Input) Selection {
+	s := Selection{Any: true}
+	index := map[int]int{} // by element
+	for _, l := range locations {
+		i, ok := index[l.Element]
+		if !ok {
+			i = len(s.Inputs)
+			index[l.Element] = i
+			s.Inputs = append(s.Inputs, nil)
+		}
+		s.Inputs[i] = append(s.Inputs[i], l)
+	}
+	return s
+}
+
 // A Catalog lists the results of a task. It is safe for concurrent use.
 type Catalog struct {
 	elements []Element
-	results  []Input        // one for each element and rule
-	byPath   []Location     // the first location of each result, sorted by arrival
-	patterns []Location     // the results that are patterns
-	byLine   map[string]int // the first element with each line
+	results  []Input          // one for each element and rule
+	byPath   []Location       // the first location of each result, sorted by arrival
+	patterns []Location       // the results that are patterns
+	byLine   map[string][]int // the elements with each line
 }
 
 // NewCatalog returns the results that rules name. Without rules, the results are the whole directories. A task
@@ -45,13 +68,11 @@ func NewCatalog(rules []Rule, elements []Element) (*Catalog, error) {
 	if len(rules) == 0 {
 		rules = []Rule{{Path: "."}}
 	}
-	c := &Catalog{elements: elements, byLine: map[string]int{}}
-	for i, e := range slices.Backward(elements) {
-		if e.Item.Line != nil {
-			c.byLine[string(e.Item.Line)] = i
-		}
-	}
+	c := &Catalog{elements: elements, byLine: map[string][]int{}}
 	for i, e := range elements {
+		if e.Item.Line != nil {
+			c.byLine[string(e.Item.Line)] = append(c.byLine[string(e.Item.Line)], i)
+		}
 		for _, rule := range rules {
 			input, err := locate(rule, i, e)
 			if err != nil {
@@ -86,26 +107,26 @@ func locate(rule Rule, index int, e Element) (Input, error) {
 
 // Select returns what --from takes for a PATH, which may be empty. Own is the line or the number of the element
 // that takes it, or else the zero value.
-func (c *Catalog) Select(word string, own items.Item) ([]Input, error) {
+func (c *Catalog) Select(word string, own items.Item) (Selection, error) {
 	isOwn := own.Line != nil && own.Columns.Marked(word) || own.N > 0 && own.Fill(word) != word
 	switch {
 	case word == "":
-		return c.results, nil
+		return Selection{Inputs: c.results}, nil
 	case isOwn:
 		return c.selectOwn(word, own)
 	}
 	if named := c.containing(path.Clean(word)); len(named) > 0 && named[0].Folder == "" && len(c.elements) > 1 {
-		return []Input{named}, nil // it is the result of one line
+		return anyOf(named), nil // it is the result of a line
 	}
 	inputs := make([]Input, len(c.elements))
 	for i, e := range c.elements {
 		var err error
 		inputs[i], err = locate(Rule{Path: word}, i, e)
 		if err != nil {
-			return nil, err
+			return Selection{}, err
 		}
 	}
-	return inputs, nil
+	return Selection{Inputs: inputs}, nil
 }
 
 // CheckSource returns an error if a line makes the PATH of a --from invalid.
@@ -118,21 +139,23 @@ func CheckSource(word string, own items.Item) error {
 }
 
 // selectOwn is Select for a PATH that is filled with the line of the element that takes it. It looks for that
-// path among the results of all elements, and in the directory of the element with the same line.
-func (c *Catalog) selectOwn(word string, own items.Item) ([]Input, error) {
+// path among the results of all elements, and in the directory of the element with the same line. If that
+// element is among those which have the path as a result, it is the only one.
+func (c *Catalog) selectOwn(word string, own items.Item) (Selection, error) {
 	if err := CheckSource(word, own); err != nil {
-		return nil, err
+		return Selection{}, err
 	}
-	isNumbered := strings.HasPrefix(word, "{#}")
+	twin, hasTwin := c.twinOf(own)
+	hasTwin = hasTwin && !strings.HasPrefix(word+"/", "{#}/")
 	if own.Line == nil { // an element of an array, for which a rule is not filled
 		word = own.Fill(word)
 	}
 	wanted, err := locate(Rule{Path: word}, 0, Element{Item: own})
 	if err != nil {
-		return nil, err
+		return Selection{}, err
 	}
 	if len(c.elements) == 1 && c.elements[0].dir() == "" {
-		return []Input{wanted.in(0, "")}, nil
+		return Selection{Inputs: []Input{wanted.in(0, "")}}, nil
 	}
 	var flat, apart, same Input
 	for _, l := range wanted {
@@ -144,23 +167,38 @@ func (c *Catalog) selectOwn(word string, own items.Item) ([]Input, error) {
 			}
 		}
 	}
-	if i, ok := c.byLine[string(own.Line)]; ok && own.Line != nil && !isNumbered {
-		same = wanted.in(i, "")
+	if hasTwin {
+		same = wanted.in(twin, "")
 	}
+	isTwins := func(l Location) bool { return hasTwin && l.Element == twin }
 	last := wanted[len(wanted)-1]
-	if len(flat)+len(apart) == 0 && (last.Pattern == "" || same == nil) {
+	switch {
+	case slices.ContainsFunc(flat, isTwins):
+		return Selection{Inputs: []Input{same}}, nil
+	case len(flat) > 0:
+		return anyOf(flat), nil
+	case len(apart) == 0 && (last.Pattern == "" || !hasTwin):
 		if below := c.below(last); len(below) > 0 {
-			return below, nil
+			return Selection{Inputs: below}, nil
 		}
 	}
-	input := slices.Concat(flat, same, apart)
-	if len(input) == 0 {
-		input = c.matching(wanted[0].Path)
+	if input := slices.Concat(same, apart); len(input) > 0 {
+		return Selection{Inputs: []Input{input}}, nil
 	}
-	if len(input) == 0 {
-		return nil, &NoResult{wanted[0].Path}
+	if matching := c.matching(wanted[0].Path); len(matching) > 0 {
+		return anyOf(matching), nil
 	}
-	return []Input{input}, nil
+	return Selection{}, &NoResult{wanted[0].Path}
+}
+
+// twinOf returns the element with the same line as an item. Of several, it prefers that with the same number.
+func (c *Catalog) twinOf(item items.Item) (element int, ok bool) {
+	twins := c.byLine[string(item.Line)]
+	if item.Line == nil || len(twins) == 0 {
+		return 0, false
+	}
+	i := slices.IndexFunc(twins, func(i int) bool { return c.elements[i].Item.N == item.N })
+	return twins[max(0, i)], true
 }
 
 // NoResult is the error for a path that no element of a task has among its results.

@@ -13,6 +13,7 @@ func TestCatalogSelects(t *testing.T) {
 	line := func(n uint32, text string) items.Item { return items.Item{N: n, Line: []byte(text)} }
 	single := []Element{{}}
 	list := []Element{{Item: line(1, "a")}, {Item: line(2, "ab")}}
+	twins := []Element{{Item: line(1, "x/r")}, {Item: line(2, "y/r")}, {Item: line(3, "x/r")}}
 	array := []Element{{Item: items.Item{N: 1}}, {Item: items.Item{N: 10}}}
 	machines := []Element{{Member: "web1"}, {Member: "web2"}}
 	for _, c := range []struct {
@@ -35,7 +36,11 @@ func TestCatalogSelects(t *testing.T) {
 		{list, "{}.out", "log", items.Item{}, "0:1/log 1:2/log"},
 		{list, "{}.out", "ab.out", items.Item{}, "1:ab.out"},
 		{list, "", "{}.log", items.Item{}, "0:a.log 1:ab.log"},
-		{list, "{}.out", "{}.out", line(1, "ab"), "1:ab.out|1:ab.out"},
+		{list, "{}.out", "{}.out", line(1, "ab"), "1:ab.out"},
+		{twins, "{/}.gz", "{/}.gz", line(1, "y/r"), "1:r.gz"},
+		{twins, "{/}.gz", "{/}.gz", line(3, "x/r"), "2:r.gz"},
+		{twins, "{/}.gz", "{}", line(1, "r.gz"), "0:r.gz 1:r.gz 2:r.gz"},
+		{twins, "{/}.gz", "r.gz", items.Item{}, "0:r.gz 1:r.gz 2:r.gz"},
 		{list, "{}.out", "{}", line(1, "ab.out"), "1:ab.out"},
 		{list, "", "{}.log", line(1, "ab"), "1:ab.log"},
 		{list, "{}/x {}/y", "{}", line(1, "a"), "0:a/x 0:a/y"},
@@ -59,8 +64,8 @@ func TestCatalogSelects(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		inputs, err := catalog.Select(c.path, c.own)
-		got := inputsText(inputs)
+		selection, err := catalog.Select(c.path, c.own)
+		got := inputsText(selection.Inputs)
 		if err != nil {
 			got = err.Error()
 		}

@@ -2,7 +2,6 @@ package ledger
 
 import (
 	"slices"
-	"strings"
 
 	"google.golang.org/protobuf/proto"
 
@@ -45,7 +44,7 @@ func GetsFiles(spec *wire.Spec) bool {
 // LacksInputs reports whether an attempt has failed because it could not get the results that its task takes. That says
 // nothing against its machine.
 func LacksInputs(spec *wire.Spec, r *wire.Result) bool {
-	return len(spec.GetFrom()) > 0 && strings.HasPrefix(r.GetError(), core.NoInputs)
+	return len(spec.GetFrom()) > 0 && r.GetNoInputs()
 }
 
 // Retries returns the retries of an original that are in the ledger, in the order of their submits.
@@ -130,12 +129,16 @@ func WithoutRetryLink(spec *wire.Spec) *wire.Spec {
 	return spec
 }
 
-// withoutAwaited returns spec without the tasks that hb has chosen to wait for, which depend on the
-// moment of the submit. It does not change spec.
+// withoutAwaited returns spec with the predecessors that its submitter has named, in place of those that hb has
+// chosen to wait for, which depend on the moment of the submit. It does not change spec.
 func withoutAwaited(spec *wire.Spec) *wire.Spec {
-	if len(spec.GetFollows()) > 0 {
-		spec = proto.CloneOf(spec)
-		spec.After = nil
+	if len(spec.GetFollows()) == 0 {
+		return spec
+	}
+	spec = proto.CloneOf(spec)
+	spec.After, spec.Follows = spec.Follows, nil
+	if len(spec.From) > 0 {
+		spec.AfterEnded = nil
 	}
 	return spec
 }

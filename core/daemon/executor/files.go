@@ -84,7 +84,7 @@ func outcome(fence core.Fence, err error) node.FilesFetched {
 	switch {
 	case err == nil:
 	case errors.As(err, &inputs):
-		got.Why, got.Detail, got.Lost, got.Awaits = inputs.Error(), inputs.Detail, inputs.Final, inputs.Awaits
+		got = node.FilesFetched{Fence: fence, Why: inputs.Error(), Detail: inputs.Detail, Lost: inputs.Final, Awaits: inputs.Awaits, NoInputs: true}
 	case errors.As(err, &away):
 		got.Why = away.Error()
 		for _, p := range away.Members {

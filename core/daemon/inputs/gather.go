@@ -6,9 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"hb/core"
 	"hb/core/bundle"
@@ -31,21 +33,42 @@ const (
 	maxList = 750
 )
 
-// gather reads the results that a task or an element takes, with the slots of a pool.
-func (s *Service) gather(ctx context.Context, t *wire.Task, pool string, unpack unpacker) error {
+// A plan has what each --from of a task takes for one attempt.
+type plan []*gathering
+
+// plan chooses the results that a task or an element takes.
+func (s *Service) plan(ctx context.Context, id core.TaskID) (plan, error) {
+	t, err := s.taker(ctx, id)
+	if err != nil {
+		return nil, passing(err)
+	}
 	own, err := s.itemOf(ctx, t)
 	if err != nil {
-		return passing(err)
+		return nil, passing(err)
 	}
-	var all []*gathering
-	for _, from := range t.Spec.From {
-		g := &gathering{Service: s, task: t, from: from, slots: s.slotsOf(pool), unpack: unpack}
-		if err := g.choose(ctx, own); err != nil {
-			return err
+	began := int64(math.MaxInt64)
+	if t.N > 0 {
+		whole, err := s.task(ctx, ledger.WholeID(t))
+		if err != nil {
+			return nil, passing(err)
 		}
-		all = append(all, g)
+		began = max(whole.SubmittedNanos, whole.ReleasedNanos)
 	}
-	for _, g := range all {
+	var p plan
+	for _, from := range t.Spec.From {
+		g := &gathering{Service: s, task: t, from: from, began: began}
+		if err := g.choose(ctx, own); err != nil {
+			return nil, err
+		}
+		p = append(p, g)
+	}
+	return p, nil
+}
+
+// run reads and unpacks the inputs of the plan, with the given slots.
+func (p plan) run(ctx context.Context, slots chan struct{}, unpack unpacker) error {
+	for _, g := range p {
+		g.slots, g.unpack = slots, unpack
 		if err := g.run(ctx); err != nil {
 			return err
 		}
@@ -72,14 +95,19 @@ func (s *Service) itemOf(ctx context.Context, t *wire.Task) (items.Item, error) 
 // A gathering reads what one --from takes for one attempt.
 type gathering struct {
 	*Service
-	task   *wire.Task // that takes the results
-	from   *wire.Source
+	task *wire.Task // that takes the results
+	from *wire.Source
+	// began is when the elements of the task were let go, in Unix nanoseconds. They all take the results of
+	// that moment, as long as those can be had.
+	began int64
+
+	src *source
+	fetch.Selection
+	exclude []string
+
 	slots  chan struct{}
 	unpack unpacker
-
-	src     *source
-	inputs  []fetch.Input
-	exclude []string
+	found  atomic.Bool // some input exists
 
 	mu      sync.Mutex // held during unpack
 	lost    []int      // the elements of the catalog whose results are lost
@@ -92,7 +120,7 @@ func (g *gathering) choose(ctx context.Context, own items.Item) (err error) {
 	if err != nil {
 		return err
 	}
-	g.inputs, err = g.src.catalog.Select(g.from.Path, own)
+	g.Selection, err = g.src.catalog.Select(g.from.Path, own)
 	if none, ok := errors.AsType[*fetch.NoResult](err); ok {
 		return final(fmt.Sprintf("no element of task %s has this line, or this path among its results", g.from.Name()), none.Path)
 	}
@@ -114,7 +142,7 @@ func (g *gathering) run(ctx context.Context) error {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	var readers sync.WaitGroup
-	for _, input := range g.inputs {
+	for _, input := range g.Inputs {
 		select {
 		case g.slots <- struct{}{}:
 			readers.Go(func() {
@@ -133,31 +161,62 @@ func (g *gathering) run(ctx context.Context) error {
 	if len(g.lost) > 0 {
 		return g.lostError()
 	}
+	if ctx.Err() == nil && len(g.Inputs) > 0 && !g.found.Load() {
+		return g.absent(g.Inputs[0])
+	}
 	return context.Cause(ctx)
+}
+
+// preferred returns the record of the run whose results an element of the catalog is to give.
+func (g *gathering) preferred(element int) *wire.Task {
+	return g.src.units[element].SuccessBy(g.began).Record
+}
+
+// open opens the bundle of a location. It returns the record that it has tried last.
+func (g *gathering) open(ctx context.Context, l fetch.Location) (*wire.Task, io.ReadCloser, error) {
+	q := control.FileQuery{Path: l.Path, Filter: bundle.Filter{Pattern: l.Pattern, Exclude: g.exclude}, Skip: true, Whole: true}
+	record := g.preferred(l.Element)
+	body, err := g.o.Left(ctx, record, q)
+	if newest := g.src.record(l.Element); err != nil && !isAbsent(err) && newest != record {
+		record = newest
+		body, err = g.o.Left(ctx, record, q)
+	}
+	return record, body, err
+}
+
+func isAbsent(err error) bool {
+	fault, ok := errors.AsType[*core.Fault](err)
+	return ok && fault.Cause == core.CauseNoSuchFile
 }
 
 // take unpacks one input from the first of its locations that exists.
 func (g *gathering) take(ctx context.Context, input fetch.Input) error {
 	for _, l := range input {
-		record := g.src.record(l.Element)
-		graft := bundle.Graft{Source: ledger.Name(record), Path: l.Path, Folder: l.Folder}
-		graft.Filter = bundle.Filter{Pattern: l.Pattern, Exclude: g.exclude}
-		body, err := g.o.Left(ctx, record, control.FileQuery{Path: l.Path, Filter: graft.Filter, Skip: true, Whole: true})
+		record, body, err := g.open(ctx, l)
 		fault, _ := errors.AsType[*core.Fault](err)
 		switch {
 		case err == nil:
-			return g.read(graft, body)
+			g.found.Store(true)
+			filter := bundle.Filter{Pattern: l.Pattern, Exclude: g.exclude}
+			return g.read(bundle.Graft{Source: ledger.Name(record), Path: l.Path, Filter: filter, Folder: l.Folder}, body)
 		case ctx.Err() != nil:
 			return context.Cause(ctx)
 		case fault == nil || fault.Code != core.CodeUnheard && fault.Code != core.CodeIO:
 			return g.away(ctx, record, err)
-		case fault.Cause != core.CauseNoSuchFile:
+		case !isAbsent(err):
 			g.noteLost(l.Element, err)
 			return nil
 		}
 	}
-	first := input[0]
-	return final(fmt.Sprintf("task %s has succeeded without leaving a file", ledger.Name(g.src.record(first.Element))), first.Path)
+	if g.Any {
+		return nil
+	}
+	return g.absent(input)
+}
+
+// absent returns the error for an input that exists at none of its locations.
+func (g *gathering) absent(input fetch.Input) error {
+	return final(fmt.Sprintf("task %s has succeeded without leaving a file", ledger.Name(g.preferred(input[0].Element))), input[0].Path)
 }
 
 // read unpacks a bundle, unless the attempt fails anyway, and closes it.
@@ -240,6 +299,9 @@ func (g *gathering) noteLost(element int, cause error) {
 
 // lostError returns the error that names the retry which makes the lost results again.
 func (g *gathering) lostError() error {
+	if g.src.task.Spec.All && g.whyLost == error(taskfiles.ErrLeft) { // no retry can run on that machine
+		return final(fmt.Sprintf("results of task %s are lost with their machine; submit both tasks again", g.from.Name()), "")
+	}
 	var numbers []uint32
 	for _, i := range g.lost {
 		numbers = append(numbers, g.src.units[i].N)

@@ -60,11 +60,11 @@ func (s *Service) Each(ctx context.Context, a taskfiles.Attempt, unpack unpacker
 	if s.o.Worker {
 		return s.request(ctx, a, unpack)
 	}
-	t, err := s.taker(ctx, a.Task)
+	p, err := s.plan(ctx, a.Task)
 	if err != nil {
-		return passing(err)
+		return err
 	}
-	return s.gather(ctx, t, "", unpack)
+	return p.run(ctx, s.slotsOf(""), unpack)
 }
 
 // slotsOf returns the slots for the reads of a pool.

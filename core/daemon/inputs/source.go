@@ -36,7 +36,7 @@ type source struct {
 	catalog *fetch.Catalog
 }
 
-// record returns the record whose last attempt has the results of an element of the catalog.
+// record returns the record whose last attempt has the newest results of an element of the catalog.
 func (src *source) record(element int) *wire.Task { return src.units[element].Result().Record }
 
 // A sourceCache holds the sources that were read lately. The zero value is empty.
@@ -204,7 +204,7 @@ func (r reader) Items(blob *wire.Blob) (*items.List, error) {
 
 // withoutOutput returns what this package needs of the record of an element.
 func withoutOutput(t *wire.Task) *wire.Task {
-	short := &wire.Task{Id: t.Id, Parent: t.Parent, N: t.N, Target: t.Target, Spec: t.Spec, Status: t.Status, Reason: t.Reason}
+	short := &wire.Task{Id: t.Id, Parent: t.Parent, N: t.N, Target: t.Target, Spec: t.Spec, Status: t.Status, Reason: t.Reason, EndedNanos: t.EndedNanos}
 	if n := len(t.Attempts); n > 0 {
 		last := proto.CloneOf(t.Attempts[n-1])
 		if last.Result != nil {

@@ -27,7 +27,7 @@ type InputError struct {
 }
 
 // Error implements error.
-func (e *InputError) Error() string { return core.NoInputs + e.Why }
+func (e *InputError) Error() string { return "--from: " + e.Why }
 
 // addInputs unpacks the results that an attempt takes, and returns their size. That is not known before, so it
 // makes room file by file.
@@ -48,6 +48,9 @@ func (m *Manager) addInputs(ctx context.Context, a Attempt, merger *bundle.Merge
 		}
 		return unpackError(g, err)
 	})
+	if link, source := merger.Dangling(); err == nil && link != "" {
+		err = &InputError{Why: fmt.Sprintf("the results of task %s have a symbolic link to a file that is not among them", source), Detail: link, Final: true}
+	}
 	return size, err
 }
 

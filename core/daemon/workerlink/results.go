@@ -67,7 +67,10 @@ func (h *Hub) checkInputs(members http.Handler) http.HandlerFunc {
 			http.Error(w, "the connection has been closed", http.StatusServiceUnavailable)
 			return
 		}
-		r.URL.RawQuery = url.Values{"task": {task.String()}, "pool": {pool}}.Encode()
+		query := r.URL.Query()
+		query.Set("task", task.String())
+		query.Set("pool", pool)
+		r.URL.RawQuery = query.Encode()
 		members.ServeHTTP(w, r)
 	}
 }

@@ -43,7 +43,7 @@ func WholeRetrySpec(t *wire.Task) (*wire.Spec, *core.Fault) {
 // RetrySpec returns an error if t has not ended, or is an element.
 func RetrySpec(t *wire.Task) (*wire.Spec, *core.Fault) {
 	switch {
-	case !ended(t):
+	case !ledger.IsFinal(t.Status):
 		return nil, core.Faultf(core.CodeNo, "task %s has not ended: it is %s", ledger.Name(t), t.Status)
 	case t.N > 0:
 		return nil, core.Faultf(core.CodeNo, "%s is an element of a task: only the whole task can be submitted again", ledger.Name(t))

@@ -115,6 +115,14 @@ func (u Unit) Result() Try {
 	return u.Newest()
 }
 
+// SuccessBy returns the newest try that had succeeded by a Unix time in nanoseconds, or else the Result.
+func (u Unit) SuccessBy(nanos int64) Try {
+	if try, ok := u.last(func(t Try) bool { return t.State == Succeeded && t.Record.EndedNanos <= nanos }); ok {
+		return try
+	}
+	return u.Result()
+}
+
 // Standing returns the try that decides whether the unit needs another: the newest that is open or has succeeded,
 // or else the newest that has run, if that may still run, or else the newest.
 func (u Unit) Standing() Try {

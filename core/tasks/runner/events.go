@@ -71,8 +71,9 @@ type (
 		NoRoom bool
 		// Awaits lists the members that are down, if no other member has the files.
 		Awaits []core.NodeID
-		// Detail is wire.Result.ErrorDetail, if the files are lost.
-		Detail string
+		// NoInputs and Detail are as in wire.Result, if the files are lost.
+		NoInputs bool
+		Detail   string
 	}
 
 	// DiskMeasured says how many bytes the disk has for the files of all attempts; see wire.DiskRoom.

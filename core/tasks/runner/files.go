@@ -25,7 +25,7 @@ func (m *Machine) fetched(now core.Instant, ev Fetched) {
 	case !ok || !a.fetching:
 	case ev.Lost:
 		a.fetching = false
-		m.end(now, a, &wire.Result{Exit: int32(core.CodeTaskLost), Error: ev.Why, ErrorDetail: ev.Detail})
+		m.end(now, a, &wire.Result{Exit: int32(core.CodeTaskLost), Error: ev.Why, ErrorDetail: ev.Detail, NoInputs: ev.NoInputs})
 	case ev.NoRoom:
 		m.lackedRoom(now, a, ev.Why)
 	case ev.Why != "":
