@@ -84,3 +84,26 @@ func filesIn(root *os.Root) string {
 	})
 	return strings.Join(names, " ")
 }
+
+func FuzzMergerWritesOnlyBelowItsGraft(f *testing.F) {
+	f.Add("out/ out/a out/b=>out/a out/c->a out/c/d")
+	f.Add("out/up->.. out/up/x ../y")
+	f.Fuzz(func(t *testing.T, entries string) {
+		if strings.ContainsRune(entries, 0) || strings.Contains(entries, "/->") || strings.Contains(entries, "/=>") {
+			return // archive/tar does not write those
+		}
+		root, err := os.OpenRoot(t.TempDir())
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer root.Close()
+		m := Unpacker{}.NewMerger(root)
+		defer m.Close()
+		_, _ = m.Add(archiveWith(t, entries), Graft{Source: "a", Path: "out", Folder: "3"}, nil) // it may refuse them
+		for name := range strings.FieldsSeq(filesIn(root)) {
+			if !isWithin(name, "3/out") {
+				t.Errorf("%q has made %s", entries, name)
+			}
+		}
+	})
+}
