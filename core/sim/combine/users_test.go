@@ -124,7 +124,7 @@ func (w *world) addSource(spec *wire.Spec) {
 	if len(spec.After) == 0 || spec.Files == nil || spec.Place != nil || w.state.Features() < core.FeaturesPipelines {
 		return
 	}
-	spec.From = []*wire.Source{{Task: spec.After[0], Original: spec.After[0]}}
+	spec.From = []*wire.Source{{Task: spec.After[0], Original: spec.After[0], Element: uint32(len(spec.After) - 1), Path: spec.Key}}
 	spec.Follows = spec.After
 }
 
