@@ -59,8 +59,8 @@ func (r *fetchReporter) followRetries(ctx context.Context, cl *client.Client, ta
 		if !api.IsFinal(retry.Status) {
 			r.waitFor = append(r.waitFor, retry.ID)
 		}
-		if !used[retry.ID] && !api.IsFinal(retry.Status) && newest.Status == api.Succeeded {
-			r.note(fmt.Sprintf("the retry %s has not ended, so hb takes the results of an earlier success", retry.ID))
+		if !api.IsFinal(retry.Status) && newest.Status == api.Succeeded {
+			r.note(fmt.Sprintf("the retry %s has not ended, so hb takes earlier results for what it has not made yet", retry.ID))
 		}
 	}
 	if len(retries) > 0 {

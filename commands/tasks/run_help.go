@@ -321,19 +321,20 @@ paths that they had in its directory, whatever the TO of a --fetch says. Each
 element gets a directory of its own, as under FETCHING FILES. You need the right
 to fetch the files. They go from machine to machine, and not through yours.
 
-If the other task was retried, hb takes the newest success of each element. Your
-task then waits for the retries that have not ended, and is refused or cancelled
-only if some element has not succeeded anywhere. Give the first ID, because that
-of a retry stands only for the elements which it has repeated. All elements of
-your task take the results that were the newest when your task began, unless
-those cannot be had. A retry of your task takes those of its own beginning.
+If the other task was retried, hb takes the newest success of each element. Give
+the first ID, because that of a retry stands only for the elements which it has
+repeated. Your task waits for the retries that are open when you submit it. If
+one of those was to bring an element's first success, and fails, hb cancels your
+task. All elements and attempts of your task take the results that were the
+newest when it began, unless those cannot be had. A retry that is only half done
+at that moment does not count.
 
 --from ID:PATH takes only PATH, which may be a pattern. With --each, hb fills
 the placeholders in PATH with the line of your task, so each line gets only its
 own file. hb looks for that file among the paths that the other task's --fetch
-names, and in the directory of its element with the same line. If several
-elements have the path, that element comes first. With --array, you can use {#}.
-These are the usual forms:
+names, and then in the directory of its element with the same line. If several
+elements have the path, hb takes that of the same line, and of equal lines that
+with the same number. With --array, you can use {#}. These are the usual forms:
 
     ID:{}.clean    the file of the same line, from a list
     ID:parts/{}    one of the files that a single task has made

@@ -56,6 +56,11 @@ func showTask(c *call.Call, id string, ask func(context.Context, *client.Client,
 		}
 		silent = nil
 	}
+	for _, retry := range task.RetriedAs {
+		if c.Command.Name == "cancel" && !api.IsFinal(retry.Status) {
+			c.Warn("task "+task.ID+" had ended, and its retry goes on", "hb task cancel "+retry.ID)
+		}
+	}
 	switch {
 	case c.IsJSON():
 		return render.JSON(c.Stdout, task)

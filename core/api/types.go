@@ -410,7 +410,7 @@ type Task struct {
 	// RetryOf is the task that this one, or the task of this element, repeats.
 	RetryOf string `json:"retry_of,omitempty"`
 	// RetriedAs lists the later retries that its owner or an administrator has asked for, the oldest first.
-	// Only GET /v1/tasks/ID and a cancellation tell it.
+	// Only GET /v1/tasks/ID, a cancellation, and the wait for a task that has not succeeded tell it.
 	RetriedAs []Retry `json:"retried_as,omitempty"`
 	// Transfer names the transfer of files for which the task or one of its elements waits.
 	Transfer string `json:"transfer,omitempty"`

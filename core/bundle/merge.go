@@ -14,12 +14,22 @@ import (
 type Merger struct {
 	u       unpacker
 	sources map[string]string // the Graft.Source of each file and link that Add has made
-	loose   []string          // the symbolic links whose targets were not in their own bundles
+	dirs    map[entryOf]bool  // the directories in the bundles of each source
+	loose   []looseLink
+}
+
+// An entryOf is a path in the Merger's directory, together with a source.
+type entryOf struct{ name, source string }
+
+// A looseLink is a symbolic link whose target was not in its own bundle.
+type looseLink struct {
+	entryOf
+	target string
 }
 
 // NewMerger returns a Merger for a directory. The caller must close it.
 func (o Unpacker) NewMerger(into *os.Root) *Merger {
-	return &Merger{u: unpacker{Unpacker: o, into: into, made: map[string]directory{".": {}}}, sources: map[string]string{}}
+	return &Merger{u: unpacker{Unpacker: o, into: into, made: map[string]directory{".": {}}}, sources: map[string]string{}, dirs: map[entryOf]bool{}}
 }
 
 // Unpack unpacks a whole bundle. It may be called once, and only before Add.
@@ -74,7 +84,7 @@ func (m *Merger) Add(r io.Reader, g Graft, reserve func(bytes int64) error) (ent
 		e.Name = path.Join(g.Folder, name)
 		target := path.Join(path.Dir(name), e.Link)
 		if e.Link != "" && !(Part{Path: g.Path, Filter: g.Filter}).Covers(target, true) {
-			m.loose = append(m.loose, e.Name)
+			m.loose = append(m.loose, looseLink{entryOf{e.Name, g.Source}, path.Join(g.Folder, target)})
 		}
 		if e.SameAs != "" {
 			first, err := g.pathOf(e.SameAs)
@@ -105,18 +115,20 @@ func (m *Merger) add(e *Entry, source string) error {
 	if taken, ok := err.(nameTaken); ok {
 		return &Collision{Path: taken.name, First: m.sources[taken.name], Second: source}
 	}
-	if !e.Mode.IsDir() {
+	if e.Mode.IsDir() {
+		m.dirs[entryOf{e.Name, source}] = true
+	} else {
 		m.sources[e.Name] = source
 	}
 	return err
 }
 
-// Dangling returns a symbolic link that Add has made, and whose target it has left out and no other bundle has.
+// Dangling returns a symbolic link that Add has made, and whose target no bundle of the same source has brought.
 // It returns "" if there is none.
 func (m *Merger) Dangling() (name, source string) {
-	for _, name := range m.loose {
-		if _, err := m.u.into.Stat(name); err != nil {
-			return name, m.sources[name]
+	for _, link := range m.loose {
+		if m.sources[link.target] != link.source && !m.dirs[entryOf{link.target, link.source}] {
+			return link.name, link.source
 		}
 	}
 	return "", ""

@@ -88,6 +88,9 @@ func (p *retryPlan) addLast(id, as core.TaskID, want api.RetryBody) (earlier *wi
 			return nil, fault
 		}
 	}
+	if want.Failed && len(step.Spec.Follows) > 0 && len(t.Attempts) == 0 && t.Elements == 0 { // a stage that never began
+		step.Spec.AtNanos = t.Spec.AtNanos
+	}
 	if want.Failed || len(want.Elements) == 0 { // chosen elements alone say nothing about the run
 		step.Schedule = t.Schedule
 	}
@@ -173,11 +176,11 @@ func (p *retryPlan) follow(t, before *wire.Task) (awaited [][]byte, err error) {
 			return nil, core.Faultf(core.CodeNo, "task %s waits for task %s, whose result is unknown: it may still run on a lost machine", ledger.Name(t), ledger.Name(recordOf(try))).
 				WithHint("if it may run twice, repeat it first: hb task retry %s", ledger.Name(f.whole))
 		case !p.knowsRetries():
-			return nil, core.Faultf(core.CodeNo, "task %s waits for task %s, which has not succeeded", ledger.Name(t), ledger.Name(try.Task)).
-				WithHint("hb follows retries only once all members run hb 0.13; until then, submit the task again with --after and the ID of a retry")
+			return nil, notAfter(t, try).WithHint("hb follows retries only once all members run hb 0.13; until then, submit the task again with --after and the ID of a retry")
+		case !p.resume && t.Status == ledger.Succeeded:
+			return nil, notAfter(t, try).WithHint("repeat that task first: hb task retry --failed %s", ledger.Name(try.Task))
 		case !p.resume:
-			return nil, core.Faultf(core.CodeNo, "task %s waits for task %s, which has not succeeded", ledger.Name(t), ledger.Name(try.Task)).
-				WithHint("hb task retry --failed %s also repeats what has failed before it", ledger.Name(t))
+			return nil, notAfter(t, try).WithHint("hb task retry --failed %s also repeats what has failed before it", ledger.Name(t))
 		default:
 			failed = append(failed, u)
 		}
@@ -187,6 +190,11 @@ func (p *retryPlan) follow(t, before *wire.Task) (awaited [][]byte, err error) {
 	}
 	id, err := p.addEarlier(t, f, units, failed)
 	return append(awaited, id[:]), err
+}
+
+// notAfter returns the refusal of a retry of t, which would have to wait for a try that has failed.
+func notAfter(t *wire.Task, try lineage.Try) *core.Fault {
+	return core.Faultf(core.CodeNo, "task %s waits for task %s, which has not succeeded", ledger.Name(t), ledger.Name(try.Task))
 }
 
 // knowsRetries reports whether the cluster records which task a retry repeats.

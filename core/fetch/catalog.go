@@ -145,8 +145,10 @@ func (c *Catalog) selectOwn(word string, own items.Item) (Selection, error) {
 	if err := CheckSource(word, own); err != nil {
 		return Selection{}, err
 	}
-	twin, hasTwin := c.twinOf(own)
-	hasTwin = hasTwin && !strings.HasPrefix(word+"/", "{#}/")
+	twins := c.twinsOf(own)
+	if strings.HasPrefix(word+"/", "{#}/") {
+		twins = nil
+	}
 	if own.Line == nil { // an element of an array, for which a rule is not filled
 		word = own.Fill(word)
 	}
@@ -167,20 +169,22 @@ func (c *Catalog) selectOwn(word string, own items.Item) (Selection, error) {
 			}
 		}
 	}
-	if hasTwin {
-		same = wanted.in(twin, "")
+	for _, twin := range twins {
+		same = append(same, wanted.in(twin, "")...)
 	}
-	isTwins := func(l Location) bool { return hasTwin && l.Element == twin }
-	last := wanted[len(wanted)-1]
+	isTwins := func(l Location) bool { return slices.Contains(twins, l.Element) }
 	switch {
 	case slices.ContainsFunc(flat, isTwins):
-		return Selection{Inputs: []Input{same}}, nil
+		return anyOf(same), nil
 	case len(flat) > 0:
 		return anyOf(flat), nil
-	case len(apart) == 0 && (last.Pattern == "" || !hasTwin):
-		if below := c.below(last); len(below) > 0 {
+	case len(apart) == 0:
+		if below := c.below(wanted[len(wanted)-1]); len(below) > 0 {
 			return Selection{Inputs: below}, nil
 		}
+	}
+	if len(twins) > 1 {
+		return anyOf(slices.Concat(same, apart)), nil
 	}
 	if input := slices.Concat(same, apart); len(input) > 0 {
 		return Selection{Inputs: []Input{input}}, nil
@@ -191,14 +195,18 @@ func (c *Catalog) selectOwn(word string, own items.Item) (Selection, error) {
 	return Selection{}, &NoResult{wanted[0].Path}
 }
 
-// twinOf returns the element with the same line as an item. Of several, it prefers that with the same number.
-func (c *Catalog) twinOf(item items.Item) (element int, ok bool) {
-	twins := c.byLine[string(item.Line)]
-	if item.Line == nil || len(twins) == 0 {
-		return 0, false
+// twinsOf returns the elements with the same line as an item. If one of them also has its number, twinsOf returns
+// only that one.
+func (c *Catalog) twinsOf(item items.Item) []int {
+	if item.Line == nil {
+		return nil
 	}
+	twins := c.byLine[string(item.Line)]
 	i := slices.IndexFunc(twins, func(i int) bool { return c.elements[i].Item.N == item.N })
-	return twins[max(0, i)], true
+	if i >= 0 {
+		return twins[i : i+1]
+	}
+	return twins
 }
 
 // NoResult is the error for a path that no element of a task has among its results.
@@ -247,6 +255,9 @@ func (c *Catalog) containing(name string) (found Input) {
 // below returns the results that arrive below the path of a location, and match its pattern.
 func (c *Catalog) below(l Location) (found []Input) {
 	prefix := strings.TrimPrefix(l.Path+"/", "./")
+	if wild := strings.IndexAny(l.Pattern, `*?[\`); wild > 0 { // so that a line need not look at all results
+		prefix = strings.TrimSuffix(path.Clean(l.Pattern[:wild]+"*"), "*")
+	}
 	filter := bundle.Filter{Pattern: l.Pattern}
 	for _, result := range c.from(prefix) {
 		if !strings.HasPrefix(result.arrival(), prefix) {

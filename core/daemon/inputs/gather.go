@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math"
 	"slices"
 	"strings"
 	"sync"
@@ -46,14 +45,11 @@ func (s *Service) plan(ctx context.Context, id core.TaskID) (plan, error) {
 	if err != nil {
 		return nil, passing(err)
 	}
-	began := int64(math.MaxInt64)
-	if t.N > 0 {
-		whole, err := s.task(ctx, ledger.WholeID(t))
-		if err != nil {
-			return nil, passing(err)
-		}
-		began = max(whole.SubmittedNanos, whole.ReleasedNanos)
+	whole, err := s.task(ctx, ledger.WholeID(t))
+	if err != nil {
+		return nil, passing(err)
 	}
+	began := max(whole.SubmittedNanos, whole.ReleasedNanos)
 	var p plan
 	for _, from := range t.Spec.From {
 		g := &gathering{Service: s, task: t, from: from, began: began}
@@ -97,7 +93,7 @@ type gathering struct {
 	*Service
 	task *wire.Task // that takes the results
 	from *wire.Source
-	// began is when the elements of the task were let go, in Unix nanoseconds. They all take the results of
+	// began is when the task was let go, in Unix nanoseconds. All its elements and attempts take the results of
 	// that moment, as long as those can be had.
 	began int64
 

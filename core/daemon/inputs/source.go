@@ -204,7 +204,7 @@ func (r reader) Items(blob *wire.Blob) (*items.List, error) {
 
 // withoutOutput returns what this package needs of the record of an element.
 func withoutOutput(t *wire.Task) *wire.Task {
-	short := &wire.Task{Id: t.Id, Parent: t.Parent, N: t.N, Target: t.Target, Spec: t.Spec, Status: t.Status, Reason: t.Reason, EndedNanos: t.EndedNanos}
+	short := &wire.Task{Id: t.Id, Parent: t.Parent, N: t.N, Target: t.Target, Spec: t.Spec, Status: t.Status, Reason: t.Reason}
 	if n := len(t.Attempts); n > 0 {
 		last := proto.CloneOf(t.Attempts[n-1])
 		if last.Result != nil {

@@ -19,7 +19,7 @@ func (m *Machine) applied(now core.Instant, o *ledger.Outcome) {
 	for _, row := range o.Members {
 		m.hostChanged(now, row)
 	}
-	if len(o.Members) > 0 {
+	if len(o.Members) > 0 || o.Task.GetSpec().GetRetry() != nil {
 		m.endAbsences(now)
 	}
 	m.planReturned(now, o.Command.GetAssign())

@@ -115,9 +115,13 @@ func (u Unit) Result() Try {
 	return u.Newest()
 }
 
-// SuccessBy returns the newest try that had succeeded by a Unix time in nanoseconds, or else the Result.
+// SuccessBy returns the newest success in the tasks that had ended by a Unix time in nanoseconds, or else the
+// Result. A retry that was only half done at that time thus gives none of its units.
 func (u Unit) SuccessBy(nanos int64) Try {
-	if try, ok := u.last(func(t Try) bool { return t.State == Succeeded && t.Record.EndedNanos <= nanos }); ok {
+	hadSucceeded := func(t Try) bool {
+		return t.State == Succeeded && ledger.IsFinal(t.Task.Status) && t.Task.EndedNanos <= nanos
+	}
+	if try, ok := u.last(hadSucceeded); ok {
 		return try
 	}
 	return u.Result()

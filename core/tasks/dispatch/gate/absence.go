@@ -22,6 +22,9 @@ const AbsenceLife = 5 * time.Minute
 type absence struct {
 	members []core.NodeID // that may have the files; all are down
 	until   core.Instant
+	// from is the task's --from, and applied the index of the log when the files were missed.
+	from    []*wire.Source
+	applied uint64
 }
 
 // NoteAbsence records that a runner has found the files of a grant on no member but the awaited ones.
@@ -38,7 +41,7 @@ func (k *Keeper) NoteAbsence(now core.Instant, runner core.NodeID, fence core.Fe
 	}
 	members := slices.Compact(slices.Sorted(slices.Values(awaited)))
 	if k.areDown(members) {
-		k.absences[ledger.WholeID(t)] = absence{members, now.Add(AbsenceLife)}
+		k.absences[ledger.WholeID(t)] = absence{members, now.Add(AbsenceLife), t.Spec.From, k.opt.Ledger().Applied()}
 	}
 }
 
@@ -58,17 +61,25 @@ func (k *Keeper) AwaitsFiles(t *wire.Task) bool {
 	return waits
 }
 
-// EndAbsences releases the tasks that have waited for long, or whose member has returned or was forgotten.
-// It returns them, sorted.
+// EndAbsences releases the tasks that have waited for long, or whose member has returned or was forgotten, or whose
+// inputs may have been made again. It returns them, sorted.
 func (k *Keeper) EndAbsences(now core.Instant) (ended []core.TaskID) {
 	for id, a := range k.absences { // in any order
-		if now >= a.until || !k.areDown(a.members) {
+		if now >= a.until || !k.areDown(a.members) || k.wasRemade(a) {
 			ended = append(ended, id)
 			delete(k.absences, id)
 		}
 	}
 	slices.SortFunc(ended, task.CompareIDs)
 	return ended
+}
+
+// wasRemade reports whether a retry of one of the task's sources has ended since its files were missed.
+func (k *Keeper) wasRemade(a absence) bool {
+	endedSince := func(t *wire.Task) bool { return core.Fence(t.Final).Index() > a.applied }
+	return slices.ContainsFunc(a.from, func(source *wire.Source) bool {
+		return slices.ContainsFunc(k.opt.Ledger().Retries(core.TaskID(source.Original)), endedSince)
+	})
 }
 
 // absenceText says for which members a task waits.
