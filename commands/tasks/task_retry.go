@@ -109,8 +109,8 @@ first repeats what has failed of the tasks that this stage has waited for with
 It repeats only your own tasks in this way. If one belongs to another user or
 has an unknown result, hb exits 1 and starts nothing. Flags such as --time-limit
 change only the task that you name. An earlier task keeps the limits of its
-newest retry. To give it more, retry it first. Stages that have not begun keep
-the time of their --at or --in.
+newest retry. To give it more, retry it first. The stages of a pipeline that
+have not begun keep the time of their --at or --in.
 
 --only runs the elements that you list, even if they have succeeded. Use it when
 their files are lost.

@@ -52,6 +52,8 @@ type Graft struct {
 	Filter Filter
 	// Folder is the directory in which Path arrives, or "".
 	Folder string
+	// Group is shared by the bundles of which only one need match its pattern, or else "". The Merger ignores it.
+	Group string
 }
 
 // A Collision is the error for a path that two sources have.

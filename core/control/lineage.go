@@ -2,6 +2,8 @@ package control
 
 import (
 	"context"
+	"errors"
+	"net/http"
 	"slices"
 
 	"hb/core"
@@ -98,6 +100,25 @@ func (s server) addRetries(ctx context.Context, t *wire.Task, out *api.Task) {
 			out.RetriedAs = append(out.RetriedAs, api.Retry{ID: ledger.Name(record), Status: ledger.Shown(record)})
 		}
 	}
+}
+
+// withOpenRetry adds the open retry of the task in a request's path to the refusal to cancel that task.
+func (s server) withOpenRetry(r *http.Request, refusal error) error {
+	fault, ok := errors.AsType[*core.Fault](refusal)
+	if !ok || fault.Code != core.CodeNo {
+		return refusal
+	}
+	t, out, err := s.withoutElements(r, getTask, nil)
+	if err != nil {
+		return refusal
+	}
+	s.addRetries(r.Context(), t, out)
+	for _, retry := range out.RetriedAs {
+		if !ledger.IsFinal(retry.Status) {
+			return fault.WithHint("its retry goes on: hb task cancel %s", retry.ID)
+		}
+	}
+	return refusal
 }
 
 // recordOf returns the element of a try, or its task if that has not begun the element.

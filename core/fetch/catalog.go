@@ -53,6 +53,15 @@ func anyOf(locations Input) Selection {
 	return s
 }
 
+// each returns the selection of all locations that exist.
+func each(locations Input) Selection {
+	s := Selection{Any: true}
+	for _, l := range locations {
+		s.Inputs = append(s.Inputs, Input{l})
+	}
+	return s
+}
+
 // A Catalog lists the results of a task. It is safe for concurrent use.
 type Catalog struct {
 	elements []Element
@@ -115,8 +124,12 @@ func (c *Catalog) Select(word string, own items.Item) (Selection, error) {
 	case isOwn:
 		return c.selectOwn(word, own)
 	}
-	if named := c.containing(path.Clean(word)); len(named) > 0 && named[0].Folder == "" && len(c.elements) > 1 {
-		return anyOf(named), nil // it is the result of a line
+	named, _ := splitByFolder(c.containing(path.Clean(word)))
+	if len(named) == 0 && !bundle.IsPattern(word) {
+		named, _ = splitByFolder(c.matching(path.Clean(word)))
+	}
+	if len(named) > 0 && len(c.elements) > 1 {
+		return each(named), nil // it is the result of a line
 	}
 	inputs := make([]Input, len(c.elements))
 	for i, e := range c.elements {
@@ -159,40 +172,55 @@ func (c *Catalog) selectOwn(word string, own items.Item) (Selection, error) {
 	if len(c.elements) == 1 && c.elements[0].dir() == "" {
 		return Selection{Inputs: []Input{wanted.in(0, "")}}, nil
 	}
-	var flat, apart, same Input
-	for _, l := range wanted {
-		for _, result := range c.containing(l.Path) {
-			if result.Folder == "" {
-				flat = append(flat, l.in(result.Element, ""))
-			} else {
-				apart = append(apart, l.in(result.Element, result.Folder))
-			}
-		}
-	}
+	var same Input
 	for _, twin := range twins {
 		same = append(same, wanted.in(twin, "")...)
 	}
+	flat, apart := splitByFolder(c.containing(wanted[0].Path))
 	isTwins := func(l Location) bool { return slices.Contains(twins, l.Element) }
 	switch {
-	case slices.ContainsFunc(flat, isTwins):
+	case slices.ContainsFunc(flat, isTwins) && len(wanted) == 1, c.isResultOf(twins, wanted[0].Path):
 		return anyOf(same), nil
-	case len(flat) > 0:
-		return anyOf(flat), nil
-	case len(apart) == 0:
-		if below := c.below(wanted[len(wanted)-1]); len(below) > 0 {
+	case len(wanted) > 1:
+		flat, apart = splitByFolder(c.overlapping(wanted[1].Pattern, twins))
+	case len(flat)+len(apart) == 0:
+		if below := c.below(wanted[0].Path); len(below) > 0 {
 			return Selection{Inputs: below}, nil
 		}
+		if len(twins) == 0 {
+			flat, apart = splitByFolder(c.matching(wanted[0].Path))
+		}
 	}
-	if len(twins) > 1 {
-		return anyOf(slices.Concat(same, apart)), nil
-	}
-	if input := slices.Concat(same, apart); len(input) > 0 {
-		return Selection{Inputs: []Input{input}}, nil
-	}
-	if matching := c.matching(wanted[0].Path); len(matching) > 0 {
-		return anyOf(matching), nil
+	switch {
+	case len(flat) > 0:
+		return each(flat), nil
+	case len(twins) > 1:
+		return anyOf(same), nil
+	case len(twins) == 1 && len(apart) <= 1:
+		return Selection{Inputs: []Input{slices.Concat(same, apart)}}, nil
+	case len(twins) == 1:
+		return Selection{Inputs: []Input{same}}, nil
+	case len(apart) > 0:
+		return each(apart), nil
 	}
 	return Selection{}, &NoResult{wanted[0].Path}
+}
+
+// splitByFolder returns the locations that arrive in no folder, and the others.
+func splitByFolder(all Input) (flat, apart Input) {
+	for _, l := range all {
+		if l.Folder == "" {
+			flat = append(flat, l)
+		} else {
+			apart = append(apart, l)
+		}
+	}
+	return flat, apart
+}
+
+// isResultOf reports whether a rule of one of the given elements is exactly a path or a pattern.
+func (c *Catalog) isResultOf(elements []int, name string) bool {
+	return slices.ContainsFunc(c.at(name), func(l Location) bool { return l.Folder == "" && slices.Contains(elements, l.Element) })
 }
 
 // twinsOf returns the elements with the same line as an item. If one of them also has its number, twinsOf returns
@@ -220,7 +248,6 @@ func (l Location) in(element int, folder string) Location {
 	l.Element, l.Folder = element, folder
 	if folder != "" {
 		l.Path = path.Join(".", strings.TrimPrefix(l.Path, folder))
-		l.Pattern = strings.TrimPrefix(l.Pattern, folder+"/")
 	}
 	return l
 }
@@ -231,63 +258,4 @@ func (input Input) in(element int, folder string) Input {
 		moved = append(moved, l.in(element, folder))
 	}
 	return moved
-}
-
-// from returns the results from the first whose arrival is not less than name.
-func (c *Catalog) from(name string) []Location {
-	i, _ := slices.BinarySearchFunc(c.byPath, name, func(l Location, name string) int { return strings.Compare(l.arrival(), name) })
-	return c.byPath[i:]
-}
-
-// containing returns the locations of a path in the results that arrive at it or at a directory above it.
-func (c *Catalog) containing(name string) (found Input) {
-	for dir := name; dir != "." && dir != "/"; dir = path.Dir(dir) {
-		for _, result := range c.from(dir) {
-			if result.arrival() != dir {
-				break
-			}
-			found = append(found, Location{Path: name}.in(result.Element, result.Folder))
-		}
-	}
-	return found
-}
-
-// below returns the results that arrive below the path of a location, and match its pattern.
-func (c *Catalog) below(l Location) (found []Input) {
-	prefix := strings.TrimPrefix(l.Path+"/", "./")
-	if wild := strings.IndexAny(l.Pattern, `*?[\`); wild > 0 { // so that a line need not look at all results
-		prefix = strings.TrimSuffix(path.Clean(l.Pattern[:wild]+"*"), "*")
-	}
-	filter := bundle.Filter{Pattern: l.Pattern}
-	for _, result := range c.from(prefix) {
-		if !strings.HasPrefix(result.arrival(), prefix) {
-			break
-		}
-		if takes, _ := filter.Takes(".", result.arrival()); takes {
-			found = append(found, c.resultAt(result))
-		}
-	}
-	return found
-}
-
-// resultAt returns the result that begins with a location.
-func (c *Catalog) resultAt(first Location) Input {
-	rules := len(c.results) / len(c.elements)
-	own := c.results[first.Element*rules:][:rules]
-	return own[slices.IndexFunc(own, func(input Input) bool { return input[0] == first })]
-}
-
-// matching returns the locations of a path in the results that are patterns, and match it.
-func (c *Catalog) matching(name string) (found Input) {
-	for _, result := range c.patterns {
-		if result.Folder != "" && !strings.HasPrefix(name, result.Folder+"/") {
-			continue
-		}
-		l := Location{Path: name}.in(result.Element, result.Folder)
-		filter := bundle.Filter{Pattern: result.Pattern}
-		if takes, _ := filter.Takes(".", l.Path); takes {
-			found = append(found, l)
-		}
-	}
-	return found
 }

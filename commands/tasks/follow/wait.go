@@ -46,6 +46,9 @@ func Wait(ctx context.Context, c *console.Console, cl *client.Client, id string)
 	cancel()
 	stop()
 	r.console = c
+	if err == nil && end.Task.Status != api.Cancelled && len(end.Task.RetriedAs) > 0 { // a cancelled one has an error with a hint
+		c.Notef("hb: task %s has the status %s\nhint: %s", end.Task.ID, end.Task.Status, resumeHint(end.Task))
+	}
 	if err == nil && end.Task.All && end.Task.Status != api.Succeeded && !c.IsJSON() {
 		noteUnfinished(ctx, c, cl, end.Task)
 	}

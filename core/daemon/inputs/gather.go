@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"slices"
 	"strings"
 	"sync"
@@ -116,6 +117,9 @@ func (g *gathering) choose(ctx context.Context, own items.Item) (err error) {
 	if err != nil {
 		return err
 	}
+	if g.needsNewer(ctx) {
+		g.began = math.MaxInt64
+	}
 	g.Selection, err = g.src.catalog.Select(g.from.Path, own)
 	if none, ok := errors.AsType[*fetch.NoResult](err); ok {
 		return final(fmt.Sprintf("no element of task %s has this line, or this path among its results", g.from.Name()), none.Path)
@@ -131,6 +135,28 @@ func (g *gathering) choose(ctx context.Context, own items.Item) (err error) {
 		g.exclude = append(g.exclude, glob.Normalize(pattern))
 	}
 	return nil
+}
+
+// needsNewer reports whether some of the results from the task's beginning have been made again, and were only on a
+// machine that is not up. The attempt then takes the newest of all results, and not a mixture.
+func (g *gathering) needsNewer(ctx context.Context) bool {
+	if g.src.lastEnd <= g.began {
+		return false
+	}
+	asked := map[uint64]bool{}
+	for i := range g.src.units {
+		record := g.preferred(i)
+		last := lastAttempt(record)
+		if record == g.src.record(i) || last.Result.GetCopies() > 0 || asked[last.Node] {
+			continue
+		}
+		asked[last.Node] = true
+		view, err := service.Ask[status.MembersView](ctx, g.env, status.GetMembers{Of: []core.NodeID{core.NodeID(last.Node)}})
+		if err == nil && (len(view.Members) == 0 || view.Members[0].Status != core.Alive) {
+			return true
+		}
+	}
+	return false
 }
 
 // run reads and unpacks the inputs. If some are lost, it looks at all others, so that one retry can make them again.
@@ -193,8 +219,7 @@ func (g *gathering) take(ctx context.Context, input fetch.Input) error {
 		switch {
 		case err == nil:
 			g.found.Store(true)
-			filter := bundle.Filter{Pattern: l.Pattern, Exclude: g.exclude}
-			return g.read(bundle.Graft{Source: ledger.Name(record), Path: l.Path, Filter: filter, Folder: l.Folder}, body)
+			return g.read(g.graft(record, l), body)
 		case ctx.Err() != nil:
 			return context.Cause(ctx)
 		case fault == nil || fault.Code != core.CodeUnheard && fault.Code != core.CodeIO:
@@ -208,6 +233,16 @@ func (g *gathering) take(ctx context.Context, input fetch.Input) error {
 		return nil
 	}
 	return g.absent(input)
+}
+
+// graft says where a location of a record goes.
+func (g *gathering) graft(record *wire.Task, l fetch.Location) bundle.Graft {
+	graft := bundle.Graft{Source: ledger.Name(record), Path: l.Path, Folder: l.Folder}
+	graft.Filter = bundle.Filter{Pattern: l.Pattern, Exclude: g.exclude}
+	if g.Any && bundle.IsPattern(g.from.Path) {
+		graft.Group = g.from.Word()
+	}
+	return graft
 }
 
 // absent returns the error for an input that exists at none of its locations.

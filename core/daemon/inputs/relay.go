@@ -106,7 +106,7 @@ func readParts(answer *http.Response, unpack unpacker) error {
 		if err != nil {
 			return passing(err)
 		}
-		graft := bundle.Graft{Source: v.Get("source"), Path: v.Get("path"), Folder: v.Get("folder")}
+		graft := bundle.Graft{Source: v.Get("source"), Path: v.Get("path"), Folder: v.Get("folder"), Group: v.Get("group")}
 		graft.Filter = bundle.Filter{Pattern: v.Get("match"), Exclude: v["exclude"]}
 		if err := unpack(graft, sourceReader{part, graft}); err != nil {
 			return err
@@ -128,7 +128,7 @@ func (s *Service) serve(w http.ResponseWriter, r *http.Request) {
 		if isCut {
 			return errCut
 		}
-		v := url.Values{"source": {g.Source}, "path": {g.Path}, "folder": {g.Folder}, "match": {g.Filter.Pattern}, "exclude": g.Filter.Exclude}
+		v := url.Values{"source": {g.Source}, "path": {g.Path}, "folder": {g.Folder}, "group": {g.Group}, "match": {g.Filter.Pattern}, "exclude": g.Filter.Exclude}
 		part, err := parts.CreatePart(textproto.MIMEHeader{graftHeader: {v.Encode()}})
 		if err == nil {
 			_, err = io.Copy(part, body)

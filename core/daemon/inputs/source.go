@@ -34,6 +34,7 @@ type source struct {
 	task    *wire.Task     // never an element
 	units   []lineage.Unit // one for each element of the catalog
 	catalog *fetch.Catalog
+	lastEnd int64 // when the last of its retries has ended, in Unix nanoseconds
 }
 
 // record returns the record whose last attempt has the newest results of an element of the catalog.
@@ -128,6 +129,9 @@ func (s *Service) readSource(from *wire.Source, t *wire.Task, retries []*wire.Ta
 		units = slices.DeleteFunc(units, func(u lineage.Unit) bool { return !u.Has(element) })
 	}
 	src := &source{task: t}
+	for _, retry := range retries {
+		src.lastEnd = max(src.lastEnd, retry.EndedNanos)
+	}
 	for _, u := range units {
 		switch {
 		case u.Result().State == lineage.Succeeded:

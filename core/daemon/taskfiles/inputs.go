@@ -41,13 +41,23 @@ func (m *Manager) addInputs(ctx context.Context, a Attempt, merger *bundle.Merge
 		a.Evict(err)
 		return reserve(bytes)
 	}
+	groups := map[string]int{} // their entries
 	err = m.Inputs.Each(ctx, a, func(g bundle.Graft, r io.Reader) error {
 		entries, err := merger.Add(contextReader{ctx, r}, g, makeRoom)
-		if err == nil && entries == 0 && g.Filter.Pattern != "" {
+		switch {
+		case err != nil:
+		case g.Group != "":
+			groups[g.Group] += entries
+		case entries == 0 && g.Filter.Pattern != "":
 			return &InputError{Why: fmt.Sprintf("task %s has left no file that matches the pattern", g.Source), Detail: g.Filter.Pattern, Final: true}
 		}
 		return unpackError(g, err)
 	})
+	for group, entries := range groups { // any one will do for the message
+		if err == nil && entries == 0 {
+			err = &InputError{Why: "no file matches " + group, Final: true}
+		}
+	}
 	if link, source := merger.Dangling(); err == nil && link != "" {
 		err = &InputError{Why: fmt.Sprintf("the results of task %s have a symbolic link to a file that is not among them", source), Detail: link, Final: true}
 	}

@@ -22,9 +22,9 @@ const AbsenceLife = 5 * time.Minute
 type absence struct {
 	members []core.NodeID // that may have the files; all are down
 	until   core.Instant
-	// from is the task's --from, and applied the index of the log when the files were missed.
+	// from is the task's --from, and granted the index of the grant whose files were missed.
 	from    []*wire.Source
-	applied uint64
+	granted uint64
 }
 
 // NoteAbsence records that a runner has found the files of a grant on no member but the awaited ones.
@@ -40,8 +40,9 @@ func (k *Keeper) NoteAbsence(now core.Instant, runner core.NodeID, fence core.Fe
 		return
 	}
 	members := slices.Compact(slices.Sorted(slices.Values(awaited)))
-	if k.areDown(members) {
-		k.absences[ledger.WholeID(t)] = absence{members, now.Add(AbsenceLife), t.Spec.From, k.opt.Ledger().Applied()}
+	a := absence{members, now.Add(AbsenceLife), t.Spec.From, fence.Index()}
+	if k.areDown(members) && !k.wasRemade(a) {
+		k.absences[ledger.WholeID(t)] = a
 	}
 }
 
@@ -74,9 +75,9 @@ func (k *Keeper) EndAbsences(now core.Instant) (ended []core.TaskID) {
 	return ended
 }
 
-// wasRemade reports whether a retry of one of the task's sources has ended since its files were missed.
+// wasRemade reports whether a retry of one of the task's sources has ended since the grant.
 func (k *Keeper) wasRemade(a absence) bool {
-	endedSince := func(t *wire.Task) bool { return core.Fence(t.Final).Index() > a.applied }
+	endedSince := func(t *wire.Task) bool { return core.Fence(t.Final).Index() > a.granted }
 	return slices.ContainsFunc(a.from, func(source *wire.Source) bool {
 		return slices.ContainsFunc(k.opt.Ledger().Retries(core.TaskID(source.Original)), endedSince)
 	})
@@ -87,6 +88,9 @@ func (k *Keeper) absenceText(t *wire.Task) string {
 	var names []string
 	for _, id := range k.absences[ledger.WholeID(t)].members {
 		names = append(names, k.opt.Ledger().Directory().NameOf(id))
+	}
+	if len(names) == 1 && len(t.Spec.From) > 0 {
+		return fmt.Sprintf("its files are only on %s, which is down; it goes on when %[1]s returns, or a retry of its --from has made them again", names[0])
 	}
 	if len(names) == 1 {
 		return fmt.Sprintf("its files are only on %s, which is down; it goes on when %[1]s returns, and fails if %[1]s is forgotten", names[0])
