@@ -335,7 +335,8 @@ the placeholders in PATH with the line of your task, so each line gets only its
 own file. hb looks for that file among the paths that the other task's --fetch
 names, and then in the directory of its element with the same line. If several
 elements have the path, hb takes that of the same line, and of equal lines that
-with the same number. With --array, you can use {#}. These are the usual forms:
+with the same number. A pattern takes all results that it matches. With --array,
+you can use {#}, and the number stands for the line. These are the usual forms:
 
     ID:{}.clean    the file of the same line, from a list
     ID:parts/{}    one of the files that a single task has made

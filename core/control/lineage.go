@@ -85,22 +85,33 @@ func (s server) addRetries(ctx context.Context, t *wire.Task, out *api.Task) {
 	if err != nil || len(f.retries) == 0 {
 		return
 	}
-	if t.N == 0 {
+	if t.N == 0 && t.Spec.Retry == nil {
 		for _, retry := range f.retries {
-			out.RetriedAs = append(out.RetriedAs, api.Retry{ID: ledger.Name(retry), Status: ledger.Shown(retry)})
+			out.RetriedAs = append(out.RetriedAs, retryOf(retry))
 		}
 		return
 	}
+	// A later retry of the same original may be about other elements.
 	limited, cancel := context.WithTimeout(ctx, itemsLimit)
 	defer cancel()
 	units, _ := records{s, limited}.units(f)
+	tried := map[*wire.Task]*wire.Task{} // the record to name, by retry
 	for _, u := range units {
-		for _, try := range u.Tries[1:] {
-			record := recordOf(try)
-			out.RetriedAs = append(out.RetriedAs, api.Retry{ID: ledger.Name(record), Status: ledger.Shown(record)})
+		for _, try := range u.Tries {
+			tried[try.Task] = try.Task
+			if t.N > 0 {
+				tried[try.Task] = recordOf(try)
+			}
+		}
+	}
+	for _, retry := range f.retries {
+		if record := tried[retry]; record != nil {
+			out.RetriedAs = append(out.RetriedAs, retryOf(record))
 		}
 	}
 }
+
+func retryOf(t *wire.Task) api.Retry { return api.Retry{ID: ledger.Name(t), Status: ledger.Shown(t)} }
 
 // withOpenRetry adds the open retry of the task in a request's path to the refusal to cancel that task.
 func (s server) withOpenRetry(r *http.Request, refusal error) error {

@@ -69,6 +69,7 @@ type Catalog struct {
 	byPath   []Location       // the first location of each result, sorted by arrival
 	patterns []Location       // the results that are patterns
 	byLine   map[string][]int // the elements with each line
+	byNumber map[uint32][]int
 }
 
 // NewCatalog returns the results that rules name. Without rules, the results are the whole directories. A task
@@ -77,8 +78,9 @@ func NewCatalog(rules []Rule, elements []Element) (*Catalog, error) {
 	if len(rules) == 0 {
 		rules = []Rule{{Path: "."}}
 	}
-	c := &Catalog{elements: elements, byLine: map[string][]int{}}
+	c := &Catalog{elements: elements, byLine: map[string][]int{}, byNumber: map[uint32][]int{}}
 	for i, e := range elements {
+		c.byNumber[e.Item.N] = append(c.byNumber[e.Item.N], i)
 		if e.Item.Line != nil {
 			c.byLine[string(e.Item.Line)] = append(c.byLine[string(e.Item.Line)], i)
 		}
@@ -125,7 +127,10 @@ func (c *Catalog) Select(word string, own items.Item) (Selection, error) {
 		return c.selectOwn(word, own)
 	}
 	named, _ := splitByFolder(c.containing(path.Clean(word)))
-	if len(named) == 0 && !bundle.IsPattern(word) {
+	switch isPattern := bundle.IsPattern(word); {
+	case isPattern && len(named) > 0:
+		named, _ = splitByFolder(c.overlapping(glob.Normalize(word), nil))
+	case !isPattern && len(named) == 0:
 		named, _ = splitByFolder(c.matching(path.Clean(word)))
 	}
 	if len(named) > 0 && len(c.elements) > 1 {
@@ -182,7 +187,7 @@ func (c *Catalog) selectOwn(word string, own items.Item) (Selection, error) {
 	case slices.ContainsFunc(flat, isTwins) && len(wanted) == 1, c.isResultOf(twins, wanted[0].Path):
 		return anyOf(same), nil
 	case len(wanted) > 1:
-		flat, apart = splitByFolder(c.overlapping(wanted[1].Pattern, twins))
+		flat, apart = c.overlapping(wanted[1].Pattern, twins), nil
 	case len(flat)+len(apart) == 0:
 		if below := c.below(wanted[0].Path); len(below) > 0 {
 			return Selection{Inputs: below}, nil
@@ -196,10 +201,8 @@ func (c *Catalog) selectOwn(word string, own items.Item) (Selection, error) {
 		return each(flat), nil
 	case len(twins) > 1:
 		return anyOf(same), nil
-	case len(twins) == 1 && len(apart) <= 1:
-		return Selection{Inputs: []Input{slices.Concat(same, apart)}}, nil
 	case len(twins) == 1:
-		return Selection{Inputs: []Input{same}}, nil
+		return Selection{Inputs: []Input{slices.Concat(same, apart)}}, nil
 	case len(apart) > 0:
 		return each(apart), nil
 	}
@@ -224,10 +227,10 @@ func (c *Catalog) isResultOf(elements []int, name string) bool {
 }
 
 // twinsOf returns the elements with the same line as an item. If one of them also has its number, twinsOf returns
-// only that one.
+// only that one. For an item without a line, it returns the element with the same number.
 func (c *Catalog) twinsOf(item items.Item) []int {
 	if item.Line == nil {
-		return nil
+		return c.byNumber[item.N]
 	}
 	twins := c.byLine[string(item.Line)]
 	i := slices.IndexFunc(twins, func(i int) bool { return c.elements[i].Item.N == item.N })
