@@ -1,7 +1,7 @@
 package inputs
 
 import (
-	"fmt"
+	"encoding/binary"
 	"hash/fnv"
 	"maps"
 	"slices"
@@ -45,7 +45,7 @@ func (p plan) version() string {
 	sum := fnv.New64a()
 	for _, g := range p {
 		for _, input := range g.Inputs {
-			fmt.Fprint(sum, lastAttempt(g.preferred(input[0].Element)).Fence, " ")
+			sum.Write(binary.BigEndian.AppendUint64(nil, lastAttempt(g.preferred(input[0].Element)).Fence))
 		}
 	}
 	return strconv.FormatUint(sum.Sum64(), 16)
