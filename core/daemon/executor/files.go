@@ -36,12 +36,13 @@ type attemptFiles struct {
 func (f *attemptFiles) fetch(order node.FetchFiles, as policy.Account) {
 	g := order.Grant
 	fence := core.Fence(g.Fence)
-	attempt := taskfiles.Attempt{Task: core.TaskID(g.Task), Fence: fence, Spec: g.Spec, Slots: order.Slots, User: func() *wire.RunnerUser {
+	attempt := taskfiles.Attempt{Fence: fence, Spec: g.Spec, Slots: order.Slots, User: func() *wire.RunnerUser {
 		if as.Pending != nil {
 			return as.Pending().User
 		}
 		return as.User
 	}}
+	copy(attempt.Task[:], g.Task)
 	attempt.Evict = func(lack error) { f.evict(lack, g.Spec) }
 	ctx, cancel := context.WithCancel(f.env.Context)
 	f.preparing.Store(fence, cancel)

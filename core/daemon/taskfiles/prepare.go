@@ -174,7 +174,7 @@ func (m *Manager) fill(ctx context.Context, a Attempt, owner *bundle.Owner, from
 		return err
 	}
 	defer func() { _ = root.Close() }() // it is only a handle
-	if from.r == nil && len(a.Spec.From) == 0 {
+	if from.r == nil && len(a.Spec.GetFrom()) == 0 {
 		return nil
 	}
 	var sent bundle.Manifest
@@ -185,7 +185,7 @@ func (m *Manager) fill(ctx context.Context, a Attempt, owner *bundle.Owner, from
 			return err
 		}
 	}
-	if len(a.Spec.From) > 0 {
+	if len(a.Spec.GetFrom()) > 0 {
 		taken, err := m.addInputs(ctx, a, merger, reserve)
 		if err != nil {
 			return err
