@@ -101,12 +101,15 @@ func wantReadable(t *testing.T, w *World, release string) {
 // newSpecs has a task for each field of a spec that the last release does not know, and that is refused.
 var newSpecs = map[protoreflect.Name]*wire.Spec{
 	"columns": {Array: 1, Items: &wire.Blob{Id: make([]byte, 32), Size: 9}, Columns: &wire.Columns{Separator: ","}},
+	"from":    {Files: &wire.Blob{}, From: []*wire.Source{{Task: make([]byte, 16), Original: make([]byte, 16)}}},
 	"turns":   {All: true, Turns: &wire.Turns{Undrained: true, Check: []string{Work}}},
 }
 
 // unsaid has a task for each such field that is left out instead, because the task does the same without it.
 var unsaid = map[protoreflect.Name]*wire.Spec{
 	"line_sizes": {LineSizes: &wire.LineSizes{Common: 1}},
+	"follows":    {Follows: [][]byte{make([]byte, 16)}},
+	"retry":      {Retry: &wire.Retry{Of: make([]byte, 16), Original: make([]byte, 16)}},
 }
 
 // While a member runs the last release, the cluster takes nothing that this one could not

@@ -119,6 +119,7 @@ func (o *operator) queries() []func(*host) node.Request {
 		func(*host) node.Request { return status.FollowLog{From: o.w.referee.log.end(), Follow: coin()} },
 		func(*host) node.Request { return probe.Target{Node: o.member()} },
 		func(*host) node.Request { return tasks.ListElements{Task: o.task()} },
+		func(*host) node.Request { return tasks.ListRetries{Original: o.task()} },
 		func(*host) node.Request { return tasks.ListEnded{Task: o.task()} },
 		func(*host) node.Request { return tasks.ListStarted{Task: o.task(), Elements: []uint32{1, 2}} },
 		func(*host) node.Request { return work.GetRuns{Tasks: []core.TaskID{o.task(), o.task()}} },

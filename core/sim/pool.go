@@ -150,6 +150,7 @@ func checkCalls(w *World) {
 		}
 		refused := []node.Request{
 			node.CheckCaller{Peer: liar}, workers.CheckBlob{Worker: liar, Blob: make([]byte, 32)}, workers.CheckResults{Worker: liar, Fence: 1},
+			workers.CheckGrant{Worker: liar, Task: core.TaskID{1}},
 		}
 		for _, q := range refused {
 			if c := w.Ask(i, q); !w.advance(func() bool { return c.Done }, patience) || c.Fault() == nil {
