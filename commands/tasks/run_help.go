@@ -326,9 +326,11 @@ the first ID, because that of a retry stands only for the elements which it has
 repeated. Your task waits for the retries that are open when you submit it. If
 one of those was to bring an element's first success, and fails, hb cancels your
 task. All elements and attempts of your task take the results that were the
-newest when it began, unless those cannot be had. A retry that has not ended at
-that moment does not count. So if you retry a task that has succeeded, and the
-retry succeeds only in part, your task gets results of both runs.
+newest when your task began. A retry that was still running then does not count.
+If a machine with those results is down or gone, and a retry has made them
+again, the attempts that are still to start take the newest results instead. So
+if you retry a task that has succeeded, and the retry succeeds only in part,
+your task gets results of both runs.
 
 --from ID:PATH takes only PATH, which may be a pattern. With --each, hb fills
 the placeholders in PATH with the line of your task, so each line gets only its

@@ -95,7 +95,7 @@ type gathering struct {
 	task *wire.Task // that takes the results
 	from *wire.Source
 	// began is when the task was let go, in Unix nanoseconds. All its elements and attempts take the results of
-	// that moment, as long as those can be had.
+	// that moment, unless needsNewer says otherwise.
 	began int64
 
 	src *source
@@ -152,7 +152,7 @@ func (g *gathering) needsNewer(ctx context.Context) bool {
 		}
 		asked[last.Node] = true
 		view, err := service.Ask[status.MembersView](ctx, g.env, status.GetMembers{Of: []core.NodeID{core.NodeID(last.Node)}})
-		if err == nil && (len(view.Members) == 0 || view.Members[0].Status != core.Alive) {
+		if err == nil && (len(view.Members) == 0 || view.Members[0].Status != core.Alive && view.Members[0].Status != core.Suspect) {
 			return true
 		}
 	}
@@ -194,27 +194,12 @@ func (g *gathering) preferred(element int) *wire.Task {
 	return g.src.units[element].SuccessBy(g.began).Record
 }
 
-// open opens the bundle of a location. It returns the record that it has tried last.
-func (g *gathering) open(ctx context.Context, l fetch.Location) (*wire.Task, io.ReadCloser, error) {
-	q := control.FileQuery{Path: l.Path, Filter: bundle.Filter{Pattern: l.Pattern, Exclude: g.exclude}, Skip: true, Whole: true}
-	record := g.preferred(l.Element)
-	body, err := g.o.Left(ctx, record, q)
-	if newest := g.src.record(l.Element); err != nil && !isAbsent(err) && newest != record {
-		record = newest
-		body, err = g.o.Left(ctx, record, q)
-	}
-	return record, body, err
-}
-
-func isAbsent(err error) bool {
-	fault, ok := errors.AsType[*core.Fault](err)
-	return ok && fault.Cause == core.CauseNoSuchFile
-}
-
 // take unpacks one input from the first of its locations that exists.
 func (g *gathering) take(ctx context.Context, input fetch.Input) error {
 	for _, l := range input {
-		record, body, err := g.open(ctx, l)
+		record := g.preferred(l.Element)
+		filter := bundle.Filter{Pattern: l.Pattern, Exclude: g.exclude}
+		body, err := g.o.Left(ctx, record, control.FileQuery{Path: l.Path, Filter: filter, Skip: true, Whole: true})
 		fault, _ := errors.AsType[*core.Fault](err)
 		switch {
 		case err == nil:
@@ -224,7 +209,11 @@ func (g *gathering) take(ctx context.Context, input fetch.Input) error {
 			return context.Cause(ctx)
 		case fault == nil || fault.Code != core.CodeUnheard && fault.Code != core.CodeIO:
 			return g.away(ctx, record, err)
-		case !isAbsent(err):
+		case fault.Cause == core.CauseNoSuchFile:
+		case record != g.src.record(l.Element): // taking only this file from the newer run would mix the two
+			why := "results of task %s are lost, and a retry has newer ones (to go on with those: hb task retry --failed %v)"
+			return final(fmt.Sprintf(why, g.from.Name(), ledger.WholeID(g.task)), err.Error())
+		default:
 			g.noteLost(l.Element, err)
 			return nil
 		}
