@@ -62,10 +62,11 @@ func (s *Service) plan(ctx context.Context, id core.TaskID) (plan, error) {
 	return p, nil
 }
 
-// run reads and unpacks the inputs of the plan, with the given slots.
-func (p plan) run(ctx context.Context, slots chan struct{}, unpack unpacker) error {
+// run reads and unpacks the inputs of the plan for a worker of a pool, or for this member if pool is empty.
+func (p plan) run(ctx context.Context, pool string, unpack unpacker) error {
 	for _, g := range p {
-		g.slots, g.unpack = slots, unpack
+		g.slots = g.slotsOf(route{from: g.sourcePool(), to: pool})
+		g.unpack = unpack
 		if err := g.run(ctx); err != nil {
 			return err
 		}
@@ -187,6 +188,18 @@ func (g *gathering) run(ctx context.Context) error {
 		return g.absent(g.Inputs[0])
 	}
 	return context.Cause(ctx)
+}
+
+// sourcePool returns the pool of a worker that has made one of the inputs, or "" if members have made them all.
+func (g *gathering) sourcePool() string {
+	for _, input := range g.Inputs {
+		for _, l := range input {
+			if pool := lastAttempt(g.preferred(l.Element)).Pool; pool != "" {
+				return pool
+			}
+		}
+	}
+	return ""
 }
 
 // preferred returns the record of the run whose results an element of the catalog is to give.

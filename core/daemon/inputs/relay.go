@@ -138,7 +138,7 @@ func (s *Service) serve(w http.ResponseWriter, r *http.Request) {
 	}
 	p, err := s.planShare(r.Context(), id, r.URL.Query(), w.Header())
 	if err == nil {
-		err = p.run(r.Context(), s.slotsOf(r.URL.Query().Get("pool")), send)
+		err = p.run(r.Context(), r.URL.Query().Get("pool"), send)
 	}
 	if failure, ok := errors.AsType[*taskfiles.InputError](err); ok && !isCut {
 		err = writeFailure(parts, failure)

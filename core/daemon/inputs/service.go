@@ -15,9 +15,9 @@ import (
 
 // The connections to a member are few, and other transfers need them, too.
 const (
-	// ownReads is how many results a member reads at a time for its own attempts.
+	// ownReads is how many results of members a member reads at a time for its own attempts.
 	ownReads = 8
-	// poolReads is how many it reads for the workers of one pool.
+	// poolReads is how many it reads on each route that begins or ends in a pool.
 	poolReads = 4
 )
 
@@ -36,12 +36,12 @@ type Service struct {
 	sources sourceCache
 
 	mu    sync.Mutex
-	slots map[string]chan struct{} // by pool, with an element for each open read; "" is this member
+	slots map[route]chan struct{} // with an element for each open read
 }
 
 // New returns a Service. On a member, the caller serves its Routes.
 func New(env service.Env, o Options) *Service {
-	return &Service{env: env, o: o, slots: map[string]chan struct{}{"": make(chan struct{}, ownReads)}}
+	return &Service{env: env, o: o, slots: map[route]chan struct{}{{}: make(chan struct{}, ownReads)}}
 }
 
 // Routes adds the handler for workers to mux. Package workerlink passes their requests on, after it has
@@ -64,17 +64,21 @@ func (s *Service) Each(ctx context.Context, a taskfiles.Attempt, unpack unpacker
 	if err != nil {
 		return err
 	}
-	return p.run(ctx, s.slotsOf(""), unpack)
+	return p.run(ctx, "", unpack)
 }
 
-// slotsOf returns the slots for the reads of a pool.
-func (s *Service) slotsOf(pool string) chan struct{} {
+// A route names the pool that has made some inputs, and the pool that takes them. "" stands for the members. Each
+// route has its own slots, so that a worker which sends or reads slowly delays no task that does not involve its pool.
+type route struct{ from, to string }
+
+// slotsOf returns the slots for the reads on a route.
+func (s *Service) slotsOf(r route) chan struct{} {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.slots[pool] == nil {
-		s.slots[pool] = make(chan struct{}, poolReads)
+	if s.slots[r] == nil {
+		s.slots[r] = make(chan struct{}, poolReads)
 	}
-	return s.slots[pool]
+	return s.slots[r]
 }
 
 // passing returns the error for a cause that may pass, so that the attempt is given back.
