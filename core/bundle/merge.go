@@ -43,7 +43,7 @@ func (m *Merger) Unpack(r io.Reader) error {
 	return walkStream(in, m.u.entry, nil)
 }
 
-// A Graft says what a bundle has of the directory of a task, and where that goes.
+// A Graft describes one bundle for Merger.Add: which part of a task's directory it holds, and where to unpack it.
 type Graft struct {
 	// Source names the directory. A file that two bundles of one source have is taken once.
 	Source string
@@ -66,9 +66,9 @@ type Collision struct {
 // Error implements error.
 func (c *Collision) Error() string { return fmt.Sprintf("two sources have the path %s", c.Path) }
 
-// Add unpacks what a bundle has of a graft, and returns the number of its entries. It ignores what the filter
-// excludes, and refuses anything else. The Unpacker's Sent and Spares do not learn of these files, and reserve
-// takes the place of its Reserve.
+// Add unpacks a bundle at the place that g names, and returns the number of entries that pass g.Filter. It returns
+// an error for an entry outside g.Path. It calls reserve instead of Unpacker.Reserve, and does not report the files to
+// Unpacker.Sent or Unpacker.Spares.
 func (m *Merger) Add(r io.Reader, g Graft, reserve func(bytes int64) error) (entries int, err error) {
 	m.u.Unpacker = Unpacker{Owner: m.u.Owner, Reserve: reserve}
 	err = Walk(r, func(e *Entry) error {

@@ -14,8 +14,6 @@ import (
 	"hb/core/wire"
 )
 
-// This file makes the spec of a retry that repeats only a part of a task.
-
 // partOf returns the spec of a retry of the elements that want names, and with want.Failed of all that has
 // neither succeeded in the task or in its retries, nor is being repeated. It leaves out what may still run. If
 // nothing remains but what is being repeated, it returns that retry instead.

@@ -177,10 +177,11 @@ func (c *Catalog) selectOwn(word string, own items.Item) (Selection, error) {
 	if len(c.elements) == 1 && c.elements[0].dir() == "" {
 		return Selection{Inputs: []Input{wanted.in(0, "")}}, nil
 	}
-	var same Input
+	var same Input // the path in the directories of the twins
 	for _, twin := range twins {
 		same = append(same, wanted.in(twin, "")...)
 	}
+	// The results that have the path: flat ones arrive in the directory itself, and those apart in an element's folder.
 	flat, apart := splitByFolder(c.containing(wanted[0].Path))
 	isTwins := func(l Location) bool { return slices.Contains(twins, l.Element) }
 	switch {

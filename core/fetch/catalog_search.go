@@ -16,7 +16,7 @@ func (c *Catalog) from(name string) []Location {
 	return c.byPath[i:]
 }
 
-// at returns the results that arrive at a path.
+// at returns the results whose path in the new directory is name.
 func (c *Catalog) at(name string) []Location {
 	rest := c.from(name)
 	end := slices.IndexFunc(rest, func(l Location) bool { return l.arrival() != name })

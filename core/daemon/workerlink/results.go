@@ -32,9 +32,8 @@ func (h *Hub) checkUpload(members http.Handler) http.HandlerFunc {
 			h.refuse(w, refusal)
 			return
 		}
-		pool := h.groupOf(who)
-		if pool == who.id.String() {
-			http.Error(w, "the connection has been closed", http.StatusServiceUnavailable)
+		pool, ok := h.poolOrRefuse(w, who)
+		if !ok {
 			return
 		}
 		// The member decides whose share the results use, and when they expire.
@@ -62,9 +61,8 @@ func (h *Hub) checkInputs(members http.Handler) http.HandlerFunc {
 			h.refuse(w, refusal)
 			return
 		}
-		pool := h.groupOf(who)
-		if pool == who.id.String() {
-			http.Error(w, "the connection has been closed", http.StatusServiceUnavailable)
+		pool, ok := h.poolOrRefuse(w, who)
+		if !ok {
 			return
 		}
 		query := r.URL.Query()
@@ -73,6 +71,16 @@ func (h *Hub) checkInputs(members http.Handler) http.HandlerFunc {
 		r.URL.RawQuery = query.Encode()
 		members.ServeHTTP(w, r)
 	}
+}
+
+// poolOrRefuse returns the pool of a worker. If the worker has just been disconnected, it refuses the request.
+func (h *Hub) poolOrRefuse(w http.ResponseWriter, who identity) (pool string, ok bool) {
+	pool = h.groupOf(who)
+	if pool == who.id.String() {
+		http.Error(w, "the connection has been closed", http.StatusServiceUnavailable)
+		return "", false
+	}
+	return pool, true
 }
 
 // checkWorker returns a handler that passes a request on to members if its worker may hand over results.

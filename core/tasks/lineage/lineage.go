@@ -3,8 +3,9 @@
 // The work of a task consists of units: the lines of a list, the numbers of an array, the machines of a task
 // for all machines, or else the task as a whole. Each retry tries some of the units again.
 //
-// The retries of a task are all later tasks with the same original that its owner or an administrator has asked
-// for. So two retries of one task may complete each other, but the ID of a retry never leads to an earlier result.
+// A task and all that repeat it, directly or not, share one original: the first of them. The retries of a task are
+// the later ones among these, if the owner or an administrator has requested them. So a second retry can supply what the
+// first one lacks, but no task gets its results from an earlier one.
 package lineage
 
 import (
