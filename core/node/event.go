@@ -199,3 +199,8 @@ func (Reconfigured) event()    {}
 type Unfit struct{ Why string }
 
 func (Unfit) event() {}
+
+// Warned brings all warnings that the driver has found on this machine, for the other members to see.
+type Warned struct{ List []*wire.Warning }
+
+func (Warned) event() {}

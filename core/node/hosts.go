@@ -154,6 +154,7 @@ type workHost struct{ n *Node }
 
 func (h workHost) AskLease(ask *wire.LeaseAsk)           { h.n.askLease(ask) }
 func (h workHost) Started(s dispatch.Start)              { h.n.fitness.Started(health.Start(s)) }
+func (h workHost) Warnings() []*wire.SharedWarning       { return h.n.warnings.Shared() }
 func (h workHost) Obstacle() string                      { return h.n.fitness.Obstacle() }
 func (h workHost) Leaving() bool                         { return h.n.lifecycle.Leaving() }
 func (h workHost) Stopping() bool                        { return h.n.lifecycle.Stopping() }

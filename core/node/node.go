@@ -31,6 +31,7 @@
 //	paths       the path of the streams to each member
 //	presence    the status that users are shown for each member
 //	fitness     whether this node and the members can work
+//	warnings    the problems that only one machine can find
 //	lifecycle   stopping, leaving, draining, handing over
 //	status      views, events and log lines
 //
@@ -80,6 +81,7 @@ import (
 	"hb/core/node/tasks"
 	"hb/core/node/turns"
 	"hb/core/node/values"
+	"hb/core/node/warnings"
 	"hb/core/node/work"
 	"hb/core/node/workers"
 	"hb/core/wire"
@@ -144,6 +146,7 @@ type Node struct {
 	turns     *turns.Part
 	paths     *paths.Part
 	presence  *presence.Part
+	warnings  *warnings.Part
 	fitness   *fitness.Part
 	lifecycle *lifecycle.Part
 	status    *status.Part
@@ -265,6 +268,7 @@ func (n *Node) makeParts(env part.Env, from Restored) {
 	n.paths = paths.New(env, pathsHost{n})
 	n.presence = presence.New(env, presenceHost{n})
 	n.fitness = fitness.New(env, fitnessHost{n})
+	n.warnings = warnings.New(env)
 	n.lifecycle = lifecycle.New(env, lifecycleHost{n})
 	n.work = work.New(env, workHost{n}, work.Options{
 		Slots: n.opts.Slots, Slice: n.opts.Limits.Slice, Boot: n.opts.Boot, Rand: n.fork(), Journal: from.Journal, JournalSince: n.journalTrusted(from),

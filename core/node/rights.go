@@ -57,7 +57,7 @@ func frameRight(e *wire.Envelope) right {
 		*wire.Envelope_ReadIndex, *wire.Envelope_Transfer, *wire.Envelope_Propose, // and commandRight
 		*wire.Envelope_Running, *wire.Envelope_Done, *wire.Envelope_Refused, *wire.Envelope_LeaseAsk,
 		*wire.Envelope_Explain, *wire.Envelope_RunsAsk, *wire.Envelope_OutputPull, *wire.Envelope_OutputChunk,
-		*wire.Envelope_KeyAsk, *wire.Envelope_KeyGiven, *wire.Envelope_WorkerCall, *wire.Envelope_WorkerLoads:
+		*wire.Envelope_KeyAsk, *wire.Envelope_KeyGiven, *wire.Envelope_WorkerCall, *wire.Envelope_WorkerLoads, *wire.Envelope_Warnings:
 		return members
 	case *wire.Envelope_Proposed, *wire.Envelope_ReadIndexed, *wire.Envelope_LeaseGiven, *wire.Envelope_Explained, *wire.Envelope_Runs,
 		*wire.Envelope_Grant, *wire.Envelope_Kill, *wire.Envelope_DoneAck:

@@ -144,6 +144,8 @@ func (n *Node) outer(ev Event) {
 		n.work.Reconfigured(ev.Slots)
 	case Unfit:
 		n.fitness.SetObstacle(ev.Why)
+	case Warned:
+		n.warnings.Set(ev.List)
 	default:
 		n.outerDisk(ev)
 	}
@@ -197,6 +199,7 @@ func (n *Node) settle() {
 	n.noteAlone()
 	n.presence.Advance()
 	n.fitness.Advance()
+	n.warnings.Advance()
 	n.status.Advance()
 	n.tellPeers() // after fitness, whose verdicts it passes on
 	n.agree()
@@ -253,6 +256,7 @@ func (n *Node) Next() core.Instant {
 		n.membership.Next(), n.probe.Next(), n.discovery.Next(), n.paths.Next(), n.replog.Next(), n.work.Next(), n.tasks.Next(), n.locks.Next(), n.turns.Next(),
 		n.commit.Next(), n.clients.Next(), n.lifecycle.Next(), n.nextAgree(), n.workers.Next(),
 		n.keys.Next(), n.nextClocks(), n.admission.Next(), n.fitness.Next(), n.voters.review, n.status.Next(), n.notices.Next(), n.presence.Next(),
+		n.warnings.Next(),
 	} {
 		next = core.Earlier(next, t)
 	}

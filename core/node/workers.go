@@ -86,3 +86,7 @@ func (h workersHost) HandleTaskFrame(id core.NodeID, e *wire.Envelope) { h.n.tas
 func (h workersHost) HandleLoad(id core.NodeID, load core.Load)        { h.n.work.HandleLoad(id, load) }
 func (h workersHost) Suspect(id core.NodeID)                           { h.n.work.StepDispatcher(dispatch.Lost{Node: id}) }
 func (h workersHost) Secret(key string) ([]byte, *core.Fault)          { return h.n.keys.Secret(key) }
+
+func (h workersHost) HandleWarnings(id core.NodeID, pool string, report *wire.Warnings) {
+	h.n.warnings.HandleReport(id, pool, report)
+}

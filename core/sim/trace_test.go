@@ -59,7 +59,7 @@ func allEvents() []node.Event {
 		node.Synced{Seq: 2}, node.Journaled{Seq: 1}, node.SnapshotSaved{Index: 3}, node.IdentitySaved{},
 		node.DiskFailed{Err: errors.New("EIO")}, node.DiskFailed{Err: errors.New("ENOSPC")},
 		node.Clock{Offset: 1}, node.Clock{Offset: 2}, node.Measured{Load: core.Load{Stress: 1}}, node.Measured{},
-		node.Unfit{}, node.Unfit{Why: "a full disk"},
+		node.Unfit{}, node.Unfit{Why: "a full disk"}, node.Warned{}, node.Warned{List: []*wire.Warning{{Code: "disk-full"}}},
 		node.Seeds{}, node.Seeds{Addrs: []netip.AddrPort{a}}, node.Asked{ID: 1, Body: status.GetLeader{}},
 		node.Asked{ID: 1, Body: status.Get{}}, node.Gone{ID: 1}, answered(&wire.FromRunner_Started{Started: &wire.Started{Fence: 1}}),
 		answered(&wire.FromRunner_Started{Started: &wire.Started{Fence: 1, Pid: 2}}), answered(&wire.FromRunner_Ended{Ended: &wire.Done{Fence: 1}}),

@@ -32,7 +32,7 @@ func allowedSideways() []sideways {
 		detectors = detect + "/central " + detect + "/ring " + detect + "/alltoall " + detect + "/gossip"
 		tables    = "consensus/ledger/directory consensus/ledger/authority consensus/ledger/locktable consensus/ledger/valuetable"
 		base      = "node/cluster node/requests node/commit"
-		parts     = "node/keys node/admission node/probe node/values node/replicas node/locks node/tasks node/work node/workers node/turns node/paths node/presence node/fitness node/lifecycle node/status"
+		parts     = "node/keys node/admission node/probe node/values node/replicas node/locks node/tasks node/work node/workers node/turns node/paths node/presence node/fitness node/warnings node/lifecycle node/status"
 		subjects  = "commands/tasks commands/host commands/cluster commands/maintain commands/inspect commands/values commands/locks commands/demo"
 		services  = "daemon/access daemon/accounts daemon/disk daemon/executor daemon/handover daemon/identity daemon/inputs daemon/policy daemon/results daemon/transport daemon/workerlink"
 		placing   = "tasks/dispatch/gate tasks/dispatch/grants tasks/dispatch/place tasks/dispatch/queue"
@@ -73,7 +73,7 @@ func allowedSideways() []sideways {
 		{"node/part/parttest", base + " node/part", "it provides them to tests"},
 		{parts, base + " node/part", "a part sees the base packages, and no other part"},
 
-		{"node/worker", "node node/cluster node/requests node/admission node/lifecycle node/status node/tasks node/values node/work", "it has the events, requests and runner of a member"},
+		{"node/worker", "node node/cluster node/requests node/admission node/lifecycle node/status node/tasks node/values node/warnings node/work", "it has the events, requests and runner of a member"},
 		{"tasks/runnerd", "linux/proc linux/proc/program", "it finds commands, and ends what they have started"},
 		{"tasks/runnerd", "files/spares", "it deletes them before it stops a task that fills the disk"},
 		{"tasks/runnerd", "tasks/spool tasks/stored tasks/workdir", "its attempts write there"},
@@ -85,7 +85,7 @@ func allowedSideways() []sideways {
 		{"tasks/runnerd", "api", "it recognizes the scripts that clients submit"},
 		{"problems", "api", "it judges those types, which nodes of all versions send"},
 		{"problems/gather", "problems api client", "it asks a node for the facts"},
-		{"problems/monitor", "problems problems/gather api config", "it judges a running node, and watches its configuration"},
+		{"problems/monitor", "problems problems/gather api config tasks/workdir", "it judges a running node, and watches its configuration and its disks"},
 		{"control", "problems problems/gather", "it serves the list"},
 		{"daemon/retention", "consensus/history", "it deletes records, and asks whose an output is"},
 		{"consensus/recovery", "consensus/store consensus/history", "it works on the data directories of stopped nodes"},

@@ -36,7 +36,8 @@ func (p *Part) HandleExplain(from core.NodeID, q *wire.Explain) {
 }
 
 // Explain returns where the dispatcher would place a task now, or why the task waits. If
-// this node does not lead, the answer says only that. Without a spec it returns the problems.
+// this node does not lead, the answer says only that. Without a spec it returns the problems
+// of tasks, and the warnings of machines.
 func (p *Part) Explain(q *wire.Explain) *wire.Explained {
 	answer := &wire.Explained{Id: q.Id, Leading: p.view.Leading()}
 	if !answer.Leading {
@@ -44,6 +45,7 @@ func (p *Part) Explain(q *wire.Explain) *wire.Explained {
 	}
 	if q.Spec == nil {
 		answer.Problems, answer.Stalled = p.dispatcher.Problems(p.view.Now()), p.dispatcher.Stalled()
+		answer.Warnings = p.host.Warnings()
 		return answer
 	}
 	state := p.view.Ledger()

@@ -26,6 +26,8 @@ type Host interface {
 	Started(dispatch.Start)
 	// Obstacle returns why this node cannot start tasks now, or "".
 	Obstacle() string
+	// Warnings returns the warnings that machines have reported to this leader.
+	Warnings() []*wire.SharedWarning
 	// Leaving reports whether this node is leaving its cluster.
 	Leaving() bool
 	// Stopping reports whether this node is shutting down.

@@ -117,3 +117,5 @@ func (f *fixture) ask(q work.Request) uint64 {
 	f.Settle()
 	return id
 }
+
+func (f *fixture) Warnings() []*wire.SharedWarning { return nil }

@@ -8,6 +8,7 @@ import (
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/node"
+	"hb/core/node/warnings"
 	"hb/core/wire"
 )
 
@@ -17,6 +18,7 @@ type profile struct {
 	tags     map[string]string
 	sample   core.Load
 	obstacle string // why no task can start here, or ""
+	warnings warnings.Reporter
 }
 
 func (w *Worker) profileChanged() {
@@ -44,6 +46,7 @@ func (w *Worker) sendHello(to peer) {
 	h := &wire.WorkerHello{Load: wire.NewWorkerLoad(0, w.load()), Revision: w.profile.revision, Goodbye: w.end.goodbye}
 	if to == w.link.leader {
 		h.Roster = w.link.roster.GetRoster()
+		h.Warnings = w.profile.warnings.Take(w.now, to.id, w.link.status.GetTerm())
 		if w.link.status.GetRevision() != h.Revision {
 			h.Profile = &wire.WorkerProfile{Version: w.opts.Version, Features: uint32(w.opts.Features), Tags: w.profile.tags, Offer: ledger.Fitted(cmp.Or(w.opts.Offer, &wire.Offer{Free: true}), nil)}
 		}

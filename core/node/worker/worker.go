@@ -130,6 +130,8 @@ func (w *Worker) handle(ev node.Event) {
 	case node.Unfit:
 		w.profile.obstacle = ev.Why
 		w.helloSoon()
+	case node.Warned:
+		w.profile.warnings.Set(ev.List) // they ride on the next heartbeat
 	case node.ResultsCounted:
 		w.resultsCounted(ev.OnlyHere)
 	case node.Reconfigured:

@@ -41,6 +41,8 @@ type Host interface {
 	HandleTaskFrame(core.NodeID, *wire.Envelope)
 	// HandleLoad passes a worker's load to the dispatcher.
 	HandleLoad(core.NodeID, core.Load)
+	// HandleWarnings takes the warnings of a worker in a pool.
+	HandleWarnings(id core.NodeID, pool string, report *wire.Warnings)
 	// Suspect keeps new work from a worker until its next HandleLoad.
 	Suspect(core.NodeID)
 	// Secret returns the plain text of a secret.
