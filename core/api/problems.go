@@ -30,6 +30,12 @@ type Problem struct {
 	Cause string     `json:"cause"` // empty if What says it all
 	// Remedy is what to do, the likeliest first. What follows the first ": " is a command.
 	Remedy []string `json:"remedy"`
+	// Machine names the other machine that has found this problem on itself. It is absent if this
+	// node has found the problem.
+	Machine string `json:"machine,omitempty"`
+	// Value is the figure of hb check that decides on the problem, as that other member has
+	// measured it; absent if there is none.
+	Value *float64 `json:"value,omitempty"`
 }
 
 // Text returns what is wrong and why, in one line.

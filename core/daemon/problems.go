@@ -6,7 +6,9 @@ import (
 	"hb/core/api"
 	"hb/core/control"
 	"hb/core/linux/systemd"
+	"hb/core/node"
 	"hb/core/problems"
+	"hb/core/wire"
 )
 
 // watchProblems keeps the node's list of problems until the node ends.
@@ -16,6 +18,7 @@ func (d *daemon) watchProblems() {
 	m.Delays = func() (paused, late time.Duration) {
 		return time.Duration(d.figures.paused.Load()), time.Duration(d.slack.delay.Load())
 	}
+	m.Share = func(list []*wire.Warning) { d.queue.tell(node.Warned{List: list}) }
 	var filters systemd.ServiceFilters
 	m.ServiceLimits = func() []string { return append(systemd.ServiceLimits(), filters.Names()...) }
 	if o.Reload != nil {

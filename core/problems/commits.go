@@ -43,12 +43,16 @@ func (j *judge) commits() {
 	p.follows("disk-full")
 }
 
-// cannotWrite reports whether a member says that its disk is full, is read-only or hangs. Members of
-// all versions give their obstacle only in words.
+// cannotWrite reports whether a member says that its disk is full, is read-only or hangs.
 func (j *judge) cannotWrite(m *api.Member) bool {
-	why := j.Obstacles[m.ID]
 	if m.Self {
-		why = j.Status.Unfit
+		return takesNoWrites(j.Status.Unfit)
 	}
+	return takesNoWrites(j.Obstacles[m.ID])
+}
+
+// takesNoWrites reports whether a member's obstacle is its disk. Members of all versions give their
+// obstacle only in words.
+func takesNoWrites(why string) bool {
 	return strings.HasPrefix(why, "the disk of ") || strings.HasPrefix(why, "the file system of ")
 }

@@ -106,6 +106,6 @@ func (j *judge) services() {
 		}
 	}
 	if j.Partial {
-		j.add("jobs-unchecked", "", "not all tasks were checked, because the leader did not answer in time")
+		j.add("jobs-unchecked", "", "not all tasks and machines were checked, because the leader did not answer in time")
 	}
 }

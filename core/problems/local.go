@@ -7,6 +7,7 @@ import (
 
 	"hb/core"
 	"hb/core/api"
+	"hb/core/files/space"
 	"hb/core/text/hostlist"
 	"hb/core/text/shellwords"
 )
@@ -29,6 +30,8 @@ type Machine struct {
 	ServiceLimits []string
 	// Free is how many bytes are left for the data directory, or nil if that is unknown.
 	Free *uint64
+	// Disks are those of the data directory and, if it has its own, of the directories of tasks.
+	Disks []Disk
 	// Sync is the mean of the recent syncs if most were slow, and Synced when the last one ended.
 	Sync   time.Duration
 	Synced time.Time
@@ -40,6 +43,12 @@ type Machine struct {
 	// Restart are the changed keys that wait for either.
 	ConfigPath, ConfigFault string
 	Reload, Restart         []string
+}
+
+// A Disk is the file system that holds a directory.
+type Disk struct {
+	Dir string
+	space.Usage
 }
 
 // noticeablyLate is the delay from which a node counts as short of processor time.
@@ -67,6 +76,12 @@ func (j *judge) disk() {
 				p.because("%s", s.Unfit).What += ", which takes no new tasks"
 			}
 		}
+		if len(m.Disks) > 0 && p.Cause == "" && m.Disks[0].Free.Bytes <= m.Disks[0].Reserve().Bytes {
+			p.because("that is less than hb's reserve of %d MiB, so %s runs no tasks with files", m.Disks[0].Reserve().Bytes>>20, s.Name)
+		}
+	}
+	for i, d := range m.Disks {
+		j.reserve(d, i == 0)
 	}
 	if m.Sync > 0 {
 		p := j.add("disk-slow", s.Name, "the disk of %s is slow", s.Name).follows(s.ID).
@@ -83,6 +98,33 @@ func (j *judge) disk() {
 		if s.Kept.Dropped != nil && s.Kept.Dropped.After(j.Now.Add(-24*time.Hour)) {
 			p.fix("make room on the disk of %s", s.Name)
 		}
+	}
+}
+
+// reserve reports a disk that takes no files of tasks, however small they are.
+func (j *judge) reserve(d Disk, holdsData bool) {
+	name := j.Status.Name
+	reserve := d.Reserve()
+	var p *problem
+	switch {
+	case d.ReadOnly:
+		p = j.add("disk-reserve", name, "the disk of %s is read-only, so %s runs no tasks with files", d.Dir, name).
+			fix("look for disk errors, on %s: dmesg | tail", name)
+	case d.Check(space.Amount{Bytes: 1, Inodes: 1}) == nil:
+		return
+	case d.Free.Bytes <= reserve.Bytes:
+		p = j.add("disk-reserve", name, "%d MiB left on the disk of %s, so %s runs no tasks with files", d.Free.Bytes>>20, d.Dir, name).
+			because("hb keeps %d MiB of that disk free as its reserve", reserve.Bytes>>20).
+			fix("free more than %d MiB on that disk", (reserve.Bytes-d.Free.Bytes)>>20+1)
+	default:
+		p = j.add("disk-reserve", name, "%d inodes left on the disk of %s, so %s runs no tasks with files", d.Free.Inodes, d.Dir, name).
+			because("hb keeps %d inodes of that disk free as its reserve", reserve.Inodes).
+			fix("delete more than %d files on that disk", reserve.Inodes-d.Free.Inodes)
+	}
+	// For the data directory, disk-full or member-unfit may have said it already.
+	if holdsData {
+		isFull := j.Machine.Free != nil && *j.Machine.Free < RoomWarn && d.Free.Bytes <= reserve.Bytes
+		p.consequence = isFull || takesNoWrites(j.Status.Unfit)
 	}
 }
 

@@ -6,6 +6,9 @@
 // problem can explain what later rules find. Those are listed apart, as consequences: hb check
 // still counts them, since a user may have switched off the warning for their cause.
 //
+// Some problems only one machine can find. It sends them to the leader ([Warnings]), from which the
+// other members get them when they are asked for their list.
+//
 // To add a problem, add its row to [Kinds], from which hb-problems(7) is generated, and a rule.
 package problems
 
@@ -19,6 +22,7 @@ import (
 	"hb/core"
 	"hb/core/api"
 	"hb/core/text/hostlist"
+	"hb/core/wire"
 )
 
 // Facts is what one node knows. Only Now and Status are required.
@@ -35,7 +39,9 @@ type Facts struct {
 	Vacant    []api.LockVacancy
 	Waiting   []Waiting
 	Failing   []api.TaskProblem
-	// Partial reports that some of the facts about jobs did not come in time.
+	// Shared holds the warnings that machines have reported to the leader; see [Warnings].
+	Shared []*wire.SharedWarning
+	// Partial reports that some of the facts about jobs and other machines did not come in time.
 	Partial bool
 }
 
@@ -63,7 +69,7 @@ type problem struct {
 // Judge returns the problems that the facts show, the most severe first.
 func Judge(f *Facts) *api.Problems {
 	j := &judge{Facts: f, explained: map[string]bool{}}
-	for _, rule := range []func(){j.processor, j.leader, j.disk, j.commits, j.members, j.links, j.cluster, j.tokens, j.config, j.failedCommands, j.waiting, j.schedules, j.services} {
+	for _, rule := range []func(){j.processor, j.leader, j.disk, j.commits, j.members, j.links, j.cluster, j.tokens, j.config, j.failedCommands, j.waiting, j.schedules, j.services, j.machines} {
 		rule()
 	}
 	order := []api.Severity{api.Critical, api.Warning, api.Note}

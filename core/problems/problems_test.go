@@ -9,6 +9,7 @@ import (
 
 	"hb/core"
 	"hb/core/api"
+	"hb/core/files/space"
 )
 
 // healthy returns the facts of a, one of three voters.
@@ -58,6 +59,13 @@ func (f *Facts) holder(d time.Duration) *api.Task {
 	return &api.Task{ID: "t0", Attempts: []api.Attempt{{Started: new(f.Now.Add(-d))}}}
 }
 
+// addDisk adds a disk of 100 GiB. The first one holds the data directory.
+func (f *Facts) addDisk(dir string, freeBytes, freeInodes int64) {
+	usage := space.Usage{Total: space.Amount{Bytes: 100 << 30, Inodes: 2 << 20}, Free: space.Amount{Bytes: freeBytes, Inodes: freeInodes}}
+	f.Machine.Disks = append(f.Machine.Disks, Disk{Dir: dir, Usage: usage})
+	f.Machine.Free = new(uint64(f.Machine.Disks[0].Free.Bytes))
+}
+
 // incidents each cause one problem, or none if the code is empty.
 var incidents = []struct {
 	code, says string
@@ -70,6 +78,19 @@ var incidents = []struct {
 	{"no-commit", "has waited for 9s", func(f *Facts) {
 		f.Status.Leader.ID = new("a")
 		f.Status.Uncommitted = 9
+	}},
+	{"disk-reserve", "3072 MiB left on the disk of /data, so a runs no tasks with files", func(f *Facts) { f.addDisk("/data", 3<<30, 1<<20) }},
+	{"disk-reserve", "delete more than 19900 files", func(f *Facts) { f.addDisk("/data", 50<<30, 100) }},
+	{"", "", func(f *Facts) { f.addDisk("/data", 4<<30+1<<20, 1<<20) }},
+	{"disk-full", "so a runs no tasks with files", func(f *Facts) { f.addDisk("/data", 500<<20, 1<<20) }},
+	{"disk-reserve", "500 MiB left on the disk of /data/work", func(f *Facts) {
+		f.addDisk("/data", 50<<30, 1<<20)
+		f.addDisk("/data/work", 500<<20, 1<<20)
+	}},
+	{"disk-reserve", "/data/work is read-only", func(f *Facts) {
+		f.addDisk("/data", 50<<30, 1<<20)
+		f.addDisk("/data/work", 50<<30, 1<<20)
+		f.Machine.Disks[1].ReadOnly = true
 	}},
 	{"not-in", "critical", func(f *Facts) { f.Status.Cluster.ID = nil }},
 	{"isolated", "on a: hb doctor", func(f *Facts) { f.Status.Health, f.Members[1].Status = "isolated", "unreachable" }},

@@ -14,6 +14,7 @@ import (
 	"hb/core/metric"
 	"hb/core/problems"
 	"hb/core/problems/gather"
+	"hb/core/wire"
 )
 
 // The pause between two rounds grows with the members, schedules and tasks that a round reads.
@@ -26,6 +27,8 @@ const (
 type Monitor struct {
 	Sensors
 	Log func(warn bool, text string)
+	// Share gets the machine's own warnings after each round, for the other members to see.
+	Share func([]*wire.Warning)
 
 	last   atomic.Pointer[api.Problems] // of the last round
 	logged []api.Problem                // whose end has not been logged yet
@@ -41,7 +44,9 @@ func (m *Monitor) Run(ctx context.Context, n gather.Node) {
 		}
 		m.sample(time.Now())
 		if f, err := gather.Facts(ctx, n, gather.Routine); err == nil && ctx.Err() == nil {
-			m.record(m.Judge(f), f.Partial || f.Status.Leader.ID == nil)
+			list := m.Judge(f)
+			m.record(list, f.Partial || f.Status.Leader.ID == nil)
+			m.Share(problems.Warnings(f, list))
 			pause = min(minPause+pausePerItem*time.Duration(len(f.Members)+len(f.Schedules)+10*len(f.Waiting)), maxPause)
 		}
 	}
@@ -64,7 +69,9 @@ func (m *Monitor) Judge(f *problems.Facts) *api.Problems {
 	list, known := problems.Judge(f), index(m.Last().All())
 	for _, some := range [][]api.Problem{list.Problems, list.Consequences} {
 		for i, p := range some {
-			some[i].Since = cmp.Or(known[key(p)].Since, p.Since, new(f.Now.UTC()))
+			if p.Machine == "" {
+				some[i].Since = cmp.Or(known[key(p)].Since, p.Since, new(f.Now.UTC()))
+			}
 		}
 	}
 	return list

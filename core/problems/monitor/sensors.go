@@ -9,6 +9,7 @@ import (
 	"hb/core/files/space"
 	"hb/core/metric"
 	"hb/core/problems"
+	"hb/core/tasks/workdir"
 )
 
 const (
@@ -94,14 +95,30 @@ func (s *Sensors) readFiles() {
 		limits = s.ServiceLimits()
 	}
 	usage, err := space.Of(s.DataDir)
+	var disks []problems.Disk
+	if err == nil {
+		disks = append(disks, problems.Disk{Dir: s.DataDir, Usage: usage})
+		disks = append(disks, workDisk(s.DataDir)...)
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	m := &s.state
 	m.Service, m.ServiceLimits, m.Free = s.Service, limits, nil
+	m.Disks = disks
 	m.ConfigPath, m.ConfigFault, m.Reload, m.Restart = drift.Path, drift.Fault, drift.Reload, drift.Restart
 	if err == nil && usage.Total.Bytes > 0 {
 		m.Free = new(uint64(usage.Free.Bytes))
 	}
 	close(s.reading)
 	s.reading = nil
+}
+
+// workDisk returns the disk of the directories of tasks, unless it is that of the data directory.
+func workDisk(dataDir string) []problems.Disk {
+	dir := workdir.Dir(dataDir)
+	usage, err := space.Of(dir)
+	if err != nil || !workdir.IsApart(dataDir) {
+		return nil
+	}
+	return []problems.Disk{{Dir: dir, Usage: usage}}
 }
