@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -34,9 +33,13 @@ lose. HEALTH is one of these words:
     isolated    no other member answers this node
     no-quorum   no majority of the voters confirms a leader
 
-Below that, hb prints the problems that this node knows, each with its code, its
-cause and what to do. hb-problems(7) lists all problems. The problems of jobs do
-not change HEALTH. The exit code is 0 whenever the node answers.
+Below that, hb prints the problems of the cluster, of its jobs and of all its
+machines, each with its code, its cause and what to do. hb-problems(7) lists all
+problems. The exit code is 0 whenever the node answers.
+
+The page also says degraded while a problem is critical, or while a member warns
+of itself, for example of its disk. The formats for scripts do not, so let a
+script run hb check, or read the key "problems".
 
 If the page is too long for the terminal, hb leaves out details, then notes, and
 then the ends of long explanations. It prints the state of the cluster below the
@@ -92,7 +95,7 @@ func statusPage(s *api.Status) [][2]string {
 	page := [][2]string{
 		{"node", fmt.Sprintf("%s (%s), hb %s", s.Name, s.ID, s.Version)},
 		{"cluster", cluster},
-		{"health", shownHealth(s)},
+		{"health", problems.Health(s, s.Problems)},
 	}
 	for _, p := range problems.Fold(s.Problems) {
 		page = append(page, [2]string{string(p.Severity), p.What + problemLabel(p)})
@@ -204,13 +207,4 @@ func votersLine(s *api.Status) string {
 		loss = "cannot survive the loss of a voter"
 	}
 	return fmt.Sprintf("%s: %s", strings.Join(who, ", "), loss)
-}
-
-// shownHealth returns the health for the table, in which it must not contradict the problems below it.
-func shownHealth(s *api.Status) string {
-	critical := slices.ContainsFunc(s.Problems, func(p api.Problem) bool { return p.Severity == api.Critical })
-	if critical && s.Health == "healthy" {
-		return "degraded"
-	}
-	return s.Health
 }

@@ -43,6 +43,10 @@ The line names the same problems as hb status. -v adds their codes, causes and
 remedies. hb-problems(7) lists the problems with their severities. A problem
 with the severity "note" does not change the exit code.
 
+The line also names the warnings that other machines have about themselves, such
+as a full disk. That of a member is at most a WARNING here, and your ranges apply
+to it, too. That of a worker is only a note.
+
 To make a note count as a warning, give --warning CODE=0, where CODE is the
 problem's code. To stop hb from warning about a problem, give --warning CODE=
 with nothing after the equals sign.

@@ -61,6 +61,17 @@ updates before the node writes it to the journal. This keeps short elections out
 of the journal. If the cluster has more than 16 members, only the voters report
 problems of individual tasks in their journals and metrics.
 
+# PROBLEMS OF OTHER MACHINES
+Every member also shows what other machines find wrong with themselves, within half a minute:
+
+    warning  on c: 94 MiB left for the data directory of c (since 2026-03-02 03:04:05) [disk-full]
+
+These are the warnings and critical problems under PROBLEMS OF ONE NODE, and also clock, round-trip, pool-share, state-machine and not-kept. In JSON, they have the key "machine".
+
+Another member's problem is a warning, even if it is critical on that member. A worker's problem is a note. The workers of a pool share one line for each code, and a pool has at most eight lines. **hb doctor** shows all of them as notes.
+
+The leader passes these problems on, so they are missing while the cluster has no leader. A worker shows only its own. So do the journal and the metrics of every machine, so that one fault raises one alert.
+
 `
 
 // problemsOfTheJournal is the section on faults that have no code.
@@ -75,7 +86,7 @@ func problemsPage() string {
 	b.WriteString(problemsIntroduction)
 	for scope, heading := range []string{
 		problems.Cluster: "PROBLEMS OF THE CLUSTER\nEvery member shows these problems, as far as it knows of them.",
-		problems.Local:   "PROBLEMS OF ONE NODE\nOnly the affected node shows these problems, so monitor every member.",
+		problems.Local:   "PROBLEMS OF ONE NODE\nOnly the affected node can find these problems. The other members show those that are not notes; see PROBLEMS OF OTHER MACHINES.",
 		problems.Job:     "PROBLEMS OF JOBS\nThese problems do not change the HEALTH that **hb status** prints. **hb doctor** shows them as notes. Tasks, schedules and locks are checked only while the cluster has a leader.",
 		problems.Advice:  "ADVICE\n**hb status** shows these problems as notes, but **hb doctor** shows them as warnings. The journal, **hb top** and the summary line of **hb check** leave them out. **hb members** shows only one of them, member-suspect.",
 	} {

@@ -32,7 +32,7 @@ func (v *View) Page() *render.Page {
 func (v *View) head() [][]render.Item {
 	s := v.status
 	title := "cluster " + render.Text(s.Cluster.Name) + " at " + s.Name
-	first := []render.Item{{Label: title, Value: s.Health}}
+	first := []render.Item{{Label: title, Value: problems.Health(s, s.Problems)}}
 	switch {
 	case v.gone != nil:
 		first = []render.Item{{Label: title, Value: "no answer"}, {Value: "since " + v.since.Format("15:04:05") + ": what follows is old"}}

@@ -47,7 +47,7 @@ func (f *Facts) config() []Finding {
 			first = first.mend(fmt.Sprintf("hb config check shows %d more faults", more))
 		}
 		return []Finding{first.mend("correct that line; when hb config check prints nothing more: " + then)}
-	case f.Node != nil && slices.ContainsFunc(f.Node.Problems, func(p api.Problem) bool { return strings.HasPrefix(p.Code, "config") }):
+	case f.Node != nil && slices.ContainsFunc(f.Node.Problems, func(p api.Problem) bool { return strings.HasPrefix(p.Code, "config") && p.Machine == "" }):
 		return nil // the node does not use what the file says
 	case c.Path == "":
 		return []Finding{ok("config", "there is no configuration file: the defaults apply")}
@@ -105,7 +105,8 @@ func (f *Facts) disk() (found []Finding) {
 			mend("put the data directory on another disk (node.data in hb.toml), or find out what keeps this one busy: iostat -x 1",
 				"as long as other members have faster disks, take the vote from this one: hb voters demote, with this node's name"))
 	}
-	if len(found) == 0 && d.Sync > 0 {
+	isShort := f.Node != nil && slices.ContainsFunc(f.Node.Problems, func(p api.Problem) bool { return p.Code == "disk-reserve" && p.Machine == "" })
+	if len(found) == 0 && d.Sync > 0 && !isShort {
 		found = append(found, ok("disk", "disk: %s left, a synced write takes %v", size(d.Free), round(d.Sync)))
 	}
 	return found

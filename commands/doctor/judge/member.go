@@ -38,6 +38,8 @@ func (f *Facts) problems(own []Finding) (found []Finding) {
 	for _, p := range problems.Fold(slices.Concat(n.Problems, kept)) {
 		finding := FindingOf(p)
 		switch scope := problems.KindOf(p.Code).Scope; {
+		case p.Machine != "": // hb doctor judges this machine
+			finding.Severity = Note
 		case p.Code == "versions" && n.Status.Version != f.Version, // node-old
 			slices.ContainsFunc(own, func(o Finding) bool { return o.ID == p.Code && o.Severity != OK }),
 			p.Code == "member-dead" && n.Members != nil && slices.ContainsFunc(n.Members.Members, func(m api.Member) bool { return m.Name == p.Subject && f.runs(m) }):
@@ -58,7 +60,7 @@ func (f *Facts) problems(own []Finding) (found []Finding) {
 
 // stalls reports whether this node stands still so often that its probes say nothing of the network.
 func (f *Facts) stalls() bool {
-	return f.Node != nil && slices.ContainsFunc(f.Node.Problems, func(p api.Problem) bool { return p.Code == "node-starved" && p.Severity != api.Note })
+	return f.Node != nil && slices.ContainsFunc(f.Node.Problems, func(p api.Problem) bool { return p.Code == "node-starved" && p.Severity != api.Note && p.Machine == "" })
 }
 
 // cut says whether the node hears nobody, or is in nothing: then what is said of the

@@ -60,11 +60,13 @@ func Figures(yield func(name, help string) bool) {
 	}
 }
 
-// counts returns the number of problems and consequences by figure, or by code if they have none.
+// counts returns the number of this node's problems and consequences by figure, or by code if they have none.
 func (v *Facts) counts() map[string]float64 {
 	n := map[string]float64{}
 	for _, p := range v.List.All() {
-		n[cmp.Or(problems.KindOf(p.Code).Figure, p.Code)]++
+		if !isOfOther(p) {
+			n[cmp.Or(problems.KindOf(p.Code).Figure, p.Code)]++
+		}
 	}
 	delete(n, "stress") // that figure is no count
 	return n
@@ -72,7 +74,7 @@ func (v *Facts) counts() map[string]float64 {
 
 // figures returns the figures that are known. Most count problems.
 func (v *Facts) figures() (list []figure) {
-	s, values, status, unable := v.List.Status, v.counts(), map[string]int{}, 0
+	s, values, status := v.List.Status, v.counts(), map[string]int{}
 	for _, m := range v.Members {
 		if m.Pool == "" || m.Self {
 			status[m.Status]++
@@ -83,18 +85,12 @@ func (v *Facts) figures() (list []figure) {
 			status["dead"]++
 		}
 	}
-	for _, u := range s.Unable {
-		unable += len(u.Tasks)
-		if u.Free {
-			unable++
-		}
-	}
 	commit, err := strconv.ParseFloat(render.Index(s.Commit), 64)
 	applied, err2 := strconv.ParseFloat(render.Index(s.Applied), 64)
 	for name, n := range map[string]int{
 		"alive": status["alive"], "dead": status["dead"], "suspect": status["suspect"], "unreachable": status["unreachable"],
 		"spare": s.VotersToSpare(v.Members), "stress": s.Stress, "lag": int(max(0, commit-applied)), "queued": s.Tasks.Queued,
-		"unable": unable, "drained": len(v.drained()), "links": cmp.Or(len(s.Links), int(values["links"])), "rtt": int(s.RoundTrip * 1000),
+		"unable": problems.UnableTasks(s), "drained": len(v.drained()), "links": cmp.Or(len(s.Links), int(values["links"])), "rtt": int(s.RoundTrip * 1000),
 	} {
 		values[name] = float64(n)
 	}

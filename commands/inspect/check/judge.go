@@ -91,17 +91,16 @@ func (v *Facts) Apply(limits Limits) *Result {
 		}
 		return map[api.Severity]State{api.Warning: Warning, api.Critical: Critical}[p.Severity]
 	}
-	for _, p := range slices.Backward(problems.Fold(v.List.Problems)) {
+	own := slices.DeleteFunc(slices.Clone(v.List.Problems), isOfOther)
+	s.addOthers(v.List.Problems, limits)
+	for _, p := range slices.Backward(problems.Fold(own)) {
 		if state := stateOf(p); state != OK {
 			s.add(state, p.What, &p)
 			continue
 		}
-		s.Notes = append(s.Notes, p)
-		if p.Severity == api.Note && problems.KindOf(p.Code).Scope != problems.Advice {
-			s.Summary += "; note: " + p.What
-		}
+		s.addNote(p)
 	}
-	for _, p := range problems.Fold(v.List.Consequences) {
+	for _, p := range problems.Fold(slices.DeleteFunc(slices.Clone(v.List.Consequences), isOfOther)) {
 		if state := stateOf(p); state > State(s.Code) {
 			s.add(state, p.What, &p)
 		}
@@ -112,6 +111,41 @@ func (v *Facts) Apply(limits Limits) *Result {
 		}
 	}
 	return s
+}
+
+// addNote adds a problem that does not change the state.
+func (s *Result) addNote(p api.Problem) {
+	s.Notes = append(s.Notes, p)
+	if p.Severity == api.Note && problems.KindOf(p.Code).Scope != problems.Advice {
+		s.Summary += "; note: " + p.What
+	}
+}
+
+// isOfOther reports whether another machine has found a problem on itself.
+func isOfOther(p api.Problem) bool { return p.Machine != "" }
+
+// addOthers adds the problems in a list that other machines have found on themselves. That of a member
+// is a warning unless the limits accept it there. That of a worker never is.
+func (s *Result) addOthers(list []api.Problem, limits Limits) {
+	var warnings, notes []api.Problem
+	for _, p := range list {
+		if !isOfOther(p) {
+			continue
+		}
+		l, isSet := limits[cmp.Or(problems.KindOf(p.Code).Figure, p.Code)]
+		isAccepted := isSet && l.state(*cmp.Or(p.Value, new(1.0))) == OK
+		if p.Severity == api.Note || isAccepted {
+			notes = append(notes, p)
+		} else {
+			warnings = append(warnings, p)
+		}
+	}
+	for _, p := range slices.Backward(problems.Fold(warnings)) {
+		s.add(Warning, p.What, &p)
+	}
+	for _, p := range problems.Fold(notes) {
+		s.addNote(p)
+	}
 }
 
 // absent names the members whose status is figure: dead, suspect or unreachable. The list of problems may omit

@@ -47,6 +47,42 @@ func TestAConsequenceWarnsIfItsCauseIsSwitchedOff(t *testing.T) {
 	}
 }
 
+func TestAnotherMachinesProblemIsAtMostAWarning(t *testing.T) {
+	disk := api.Problem{Code: "disk-full", Severity: api.Warning, Machine: "c", Value: new(50.0)}
+	config := api.Problem{Code: "config", Severity: api.Warning, Machine: "c"}
+	worker := api.Problem{Code: "config", Severity: api.Note, Machine: "w"}
+	for _, x := range []struct {
+		problem           api.Problem
+		warning, critical string
+		want              State
+	}{
+		{disk, "", "", Warning},
+		{disk, "disk=", "disk=", OK},
+		{disk, "disk=40:", "disk=10:", OK},
+		{disk, "disk=60:", "disk=10:", Warning},
+		{config, "", "", Warning},
+		{config, "config=", "", OK},
+		{config, "", "config=0", Warning},
+		{worker, "", "", OK},
+		{worker, "config=0", "config=0", OK},
+	} {
+		limits := DefaultLimits()
+		for level, word := range map[State]string{Warning: x.warning, Critical: x.critical} {
+			if word == "" {
+				continue
+			}
+			if err := limits.Set(level, word); err != nil {
+				t.Fatal(err)
+			}
+		}
+		v := vital()
+		facts := Facts{List: &api.Problems{Status: v.Status, Problems: []api.Problem{x.problem}}, Disk: v.disk, Now: v.Now}
+		if got := facts.Apply(limits); State(got.Code) != x.want || len(got.Problems)+len(got.Notes) != 1 {
+			t.Errorf("%+v: got %+v, want %s", x, got, x.want)
+		}
+	}
+}
+
 // vital is a node of three, all of which live.
 func vital() *node {
 	id, name, leader, commit := "ab", "lab", "b", "7"
