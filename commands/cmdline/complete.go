@@ -297,7 +297,7 @@ func (k *completer) of(what, command string) (lines []string) {
 		lines = k.members(ctx)
 	case "ID":
 		lines = k.tasks(ctx, command)
-	case "ID|SCHEDULE", "ID|SCHEDULE|NAME":
+	case "ID|SCHEDULE|NAME":
 		lines = append(k.tasks(ctx, command), k.schedules(ctx)...)
 	case "TAG=VALUE":
 		lines = k.tags(ctx)

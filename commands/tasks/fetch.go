@@ -1,7 +1,9 @@
 package tasks
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"strings"
 
@@ -9,6 +11,7 @@ import (
 
 	"hb/commands/call"
 	"hb/commands/tasks/taskopt"
+	"hb/core"
 	"hb/core/api"
 	"hb/core/client"
 	"hb/core/fetch"
@@ -20,7 +23,7 @@ func FetchCommand() *cli.Command {
 	return &cli.Command{
 		Name:        "fetch",
 		Usage:       "copy the files that a task has produced to this machine",
-		ArgsUsage:   "ID|SCHEDULE [PATH]",
+		ArgsUsage:   "ID|SCHEDULE|NAME [PATH]",
 		Description: fetchHelp,
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "to", Usage: "put the files into `DIR`, which is created if needed (default: the current directory); - prints them"},
@@ -72,6 +75,9 @@ func runFetch(c *call.Call) error {
 			if task, err = findByName(ctx, c, cl, id, err); err != nil {
 				return err
 			}
+			if task, err = wholeJob(ctx, cl, task); err != nil {
+				return err
+			}
 		}
 		if task.Files == nil {
 			return fetch.NoDirectory(task.ID)
@@ -87,6 +93,29 @@ func runFetch(c *call.Call) error {
 		}
 		return r.download(ctx, cl, task, o, func(d *client.Download) client.DownloadReport { return d.Wait(ctx) })
 	})
+}
+
+// wholeJob returns the task that has all elements of the job whose last task is given. That is an
+// earlier task if the last one is a retry of only some elements.
+func wholeJob(ctx context.Context, cl *client.Client, last *api.Task) (*api.Task, error) {
+	size := func(t *api.Task) int { return int(cmp.Or(t.Progress, &api.Progress{}).Total) }
+	isLast := func(r api.Retry) bool { return r.ID == last.ID }
+	whole := last
+	for id := last.RetryOf; id != ""; {
+		earlier, err := cl.Task(ctx, id)
+		if errors.Is(err, core.CodeError(core.CodeUnheard)) { // it has expired, or was deleted
+			break
+		}
+		if err != nil {
+			return nil, err
+		}
+		// The retry of another user does not count for the earlier task.
+		if size(earlier) > size(whole) && slices.ContainsFunc(earlier.RetriedAs, isLast) {
+			whole = earlier
+		}
+		id = earlier.RetryOf
+	}
+	return whole, nil
 }
 
 // choosePlan completes the options of hb fetch with its PATH, or else with the task's own plan.

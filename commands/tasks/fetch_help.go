@@ -9,7 +9,8 @@ run. The name of your own tasks stands for the last of them.
 If the task's owner or an administrator has retried the task, you get the files
 of its newest success, or else of its newest attempt. hb chooses them for each
 element on its own, and says which retries it has used. The ID of a retry leads
-to later retries, but never back to an earlier result.
+to later retries, but never back to an earlier result. A name stands for all
+elements, even if the last task with that name has repeated only some.
 
 Normally the machine that ran the task must be up. But if the task ran on a
 worker or had --replicate, members have a copy of its --fetch files. You can
