@@ -64,6 +64,8 @@ type Download struct {
 	damaged sync.Map  // the IDs of the tasks whose files were taken although they may be damaged
 	until   time.Time // of the patience; zero: no member has been waited for yet
 
+	unnumbered bool // as in Part
+
 	mu       sync.Mutex
 	outcomes map[resultKey]outcome
 	skipped  int       // the results of cancelled elements
@@ -169,6 +171,7 @@ func (c *Client) StartDownload(ctx context.Context, task *api.Task, o DownloadOp
 		o.Sent = sentAt(task)
 	}
 	d := c.NewDownload(o)
+	d.unnumbered = parts[0].unnumbered
 	for _, p := range parts {
 		d.Add(ctx, p)
 		d.Print(ctx, p, nil)
@@ -254,7 +257,11 @@ func (d *Download) Wait(ctx context.Context) DownloadReport {
 	d.late = nil
 	d.until = time.Time{}
 	d.session.Journal.Close()
-	return d.report()
+	report := d.report()
+	if d.unnumbered && report.Fetched > 0 && d.options.Notify != nil {
+		d.options.Notify("the numbers of the lines are not known: each directory has that of its element, which differs if this task is a retry")
+	}
+	return report
 }
 
 // resultOf describes a part with the given targets to the session.

@@ -26,8 +26,9 @@ type Part struct {
 	// its results take the place of that element's. N and Element stay those of that element.
 	Repeats string
 
-	fault error  // why it is not fetched
-	line  string // overrides the result of identity
+	fault      error  // why it is not fetched
+	line       string // overrides the result of identity
+	unnumbered bool   // its directory has the number of the element, because that of the line is unknown
 }
 
 // Task returns the ID of the part's task.
@@ -128,6 +129,7 @@ func partsOf(task *api.Task, o DownloadOptions) ([]Part, error) {
 		p := whole
 		p.ID, p.N, p.Status = cmp.Or(e.ID, fmt.Sprint(parent, ".", e.N)), e.N, e.Status
 		p.line = elementIdentity(task, e)
+		p.unnumbered = !marked && task.Items != nil && e.ItemN == 0
 		p.Element.Item.N = cmp.Or(e.ItemN, e.N)
 		p.Element.Worker = p.Element.Worker || e.Worker
 		if task.All && e.Node != nil {
@@ -158,8 +160,6 @@ func checkNumbers(task *api.Task, first api.Element, marked bool, o DownloadOpti
 		return core.Faultf(core.CodeUnheard, "the lines of task %s are unknown: %s", parent, *task.ItemLost).WithHint("%s", alone)
 	case slices.ContainsFunc(o.Plan.Rules, func(r fetch.Rule) bool { return strings.Contains(r.String(), "{#}") }):
 		return core.Faultf(core.CodeUsage, "the numbers of the lines of task %s are unknown", parent).WithHint("%s", alone)
-	case !marked && o.Notify != nil:
-		o.Notify("the numbers of the lines are not known: each directory has that of its element, which differs if this task is a retry")
 	}
 	return nil
 }
