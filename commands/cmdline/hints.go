@@ -80,17 +80,24 @@ var sameHint = map[string]string{
 // commandHint returns the hint for a command that hb does not have, or "".
 func commandHint(command string) string { return commandHints[cmp.Or(sameHint[command], command)] }
 
-// restartHint returns the hint for words that begin with "restart" and the name of a service other than
-// hb's own. For other words it returns "".
-func restartHint(words []string) string {
-	if len(words) < 2 || words[0] != "restart" {
+// serviceHint returns the hint for words that begin with a verb of systemctl and the name of a service
+// other than hb's own. For other words it returns "".
+func serviceHint(words []string) string {
+	if len(words) < 2 || !slices.Contains([]string{"start", "stop", "restart", "reload"}, words[0]) {
 		return ""
 	}
-	service := words[1]
-	if strings.HasPrefix(service, "-") || slices.Contains([]string{"", "hb", "hb.service", "node"}, service) {
+	verb, service := words[0], words[1]
+	if strings.HasPrefix(service, "-") || slices.Contains([]string{"", "hb", "hb.service", "node", "config"}, service) {
 		return ""
 	}
-	return "to restart a service on one machine after another: hb exec --parallel 1 -- systemctl restart " + shellwords.Quote(service)
+	hint := "to " + verb + " a service on one machine after another: hb exec --parallel 1 -- systemctl " + verb + " " + shellwords.Quote(service)
+	switch verb {
+	case "start":
+		hint += "; hb run and hb submit start tasks"
+	case "stop":
+		hint += "; hb task cancel ends a task"
+	}
+	return hint
 }
 
 // taskCommands maps commands that users try with a task's ID to those that take one.
@@ -136,7 +143,7 @@ func (a *arranger) unknownCommand(word string, known []*cli.Command) error {
 	}
 	full := strings.TrimSpace(a.name() + " " + word)
 	fault := core.Faultf(core.CodeUsage, "unknown command %q", full)
-	if hint := restartHint(a.left); a.name() == "" && hint != "" {
+	if hint := serviceHint(a.left); a.name() == "" && hint != "" {
 		return fault.WithHint("%s", hint)
 	}
 	if hint := commandHint(full); hint != "" {
