@@ -1,6 +1,7 @@
 package taskopt
 
 import (
+	"cmp"
 	"reflect"
 	"slices"
 	"strings"
@@ -35,6 +36,11 @@ func (o *Options) checkOptions(spec, stored *api.Spec) error {
 	}
 	if hook := changed.OnFailure; !strings.Contains(hook, " ") && shellwords.Syntax([]string{hook}) != "" {
 		return call.Usagef("--on-failure %s names a program, and no shell reads it", hook).WithHint("a shell runs a line that contains a space")
+	}
+	if stored == nil || !keepsElements(spec, stored) || !slices.Equal(o.Fetch, cmp.Or(stored.Fetch, &api.FetchPlan{}).Paths) {
+		if err := o.checkFetchMarks(); err != nil {
+			return err
+		}
 	}
 	command := o.Command
 	if keepsCommand(spec, stored) && keepsElements(spec, stored) {

@@ -77,6 +77,19 @@ func (o *Options) checkPlaceholders(spec *api.Spec, command []string) error {
 	return nil
 }
 
+// checkFetchMarks refuses placeholders in the paths of --fetch under --array. hb would run all elements,
+// and then look for a file with the braces in its name.
+func (o *Options) checkFetchMarks() error {
+	if o.Array == "" {
+		return nil
+	}
+	if mark := findMark(`(\{(?:#|\.|/|//|/\.)?\})`, o.Fetch...); mark != "" {
+		return call.Usagef("--array does not fill in %s in --fetch", mark).
+			WithHint("each element's files arrive in a directory with its number, so give a plain path or a pattern like 'out_*'; --each fills in placeholders: seq N | hb run --each - -- COMMAND")
+	}
+	return nil
+}
+
 // findMark matches pattern against words, and returns the first submatch that is not empty, or "".
 func findMark(pattern string, words ...string) string {
 	m := regexp.MustCompile(pattern).FindStringSubmatch(strings.Join(words, "\n"))
