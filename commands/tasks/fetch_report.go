@@ -166,7 +166,7 @@ func (r *fetchReporter) conclude(ctx context.Context, report client.DownloadRepo
 		summary += "; the files of cancelled runs may be incomplete, and stay on their members"
 	}
 	if elements && len(report.Partial) > 0 {
-		summary += "; the files of " + nameParts(report.Partial) + " may be incomplete: their tasks have not succeeded"
+		summary += "; the files of " + nameParts(report.Partial) + ", which did not succeed, may be incomplete"
 	}
 	if len(faults) > 0 {
 		return &core.Fault{Code: faults[0].Code, Message: summary, Hint: r.retryLost(report)}
@@ -285,7 +285,7 @@ func nameParts(parts []client.Part) string {
 	if len(parts) > 1 {
 		noun += "s"
 	}
-	return "the " + noun + " " + labelsOf(parts)
+	return noun + " " + labelsOf(parts)
 }
 
 func labelsOf(parts []client.Part) string {
