@@ -7,13 +7,13 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"hb/core"
 	"hb/core/api"
-	"hb/core/text/shellwords"
 	"hb/core/text/textfile"
 )
 
@@ -113,14 +113,19 @@ func scriptText(file string) (text []byte, whole bool, err error) {
 	if err != nil {
 		return nil, false, unreadable(file, err)
 	}
-	b, err := textfile.Unmark(saved)
+	text, err = textfile.Unmark(saved)
+	if err == nil {
+		err = textfile.CheckLineEnds(text)
+	}
 	if err != nil {
 		return nil, false, core.Faultf(core.CodeBadInput, "the script %s: %v", file, err)
 	}
-	if b = textfile.UnixLines(b); bytes.HasSuffix(firstLine(b), []byte("\r")) {
-		return nil, false, core.Faultf(core.CodeBadInput, "the script %s has some lines that end as on Windows, the first among them", file).WithHint("dos2unix %s mends it", shellwords.Quote(file))
+	// A script cannot run with a CR at the end of its #! line, so that one is never meant. In a script
+	// from Unix, a CR may be data, as in a here-document.
+	if bytes.HasSuffix(firstLine(text), []byte("\r")) {
+		text = regexp.MustCompile(`(?m)\r+$`).ReplaceAll(text, nil)
 	}
-	return b, true, nil
+	return text, true, nil
 }
 
 func unreadable(file string, err error) *core.Fault {

@@ -96,7 +96,7 @@ func (r *reader) open(data []byte, most int) (tree map[string]any, text []byte, 
 		r.findings = []Finding{{File: r.file, Problem: "cannot be read: " + err.Error(), Want: wantFile}}
 		return nil, nil, false
 	}
-	text = textfile.UnixLines(text)
+	text = bytes.ReplaceAll(text, []byte("\r\n"), []byte("\n")) // the parser would keep the CR in a multi-line string
 	if line := tangled(text); line > 0 {
 		r.findings = []Finding{{File: r.file, Line: line, Col: 1, Problem: fmt.Sprintf("has a key of more than %d parts, or more than %d nested brackets", maxParts, maxParts), Want: wantSyntax}}
 		return nil, nil, false

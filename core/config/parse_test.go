@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -311,6 +312,15 @@ func TestAFileIsReadAsWindowsSavesIt(t *testing.T) {
 	}
 	if _, findings := Parse("f", []byte("[node]\nname = \"M\xfcller\"\n")); len(findings) != 1 || !strings.Contains(findings[0].Problem, "line 2 is not in UTF-8") {
 		t.Errorf("Latin-1: %v", findings)
+	}
+}
+
+func TestNoLineEndOfWindowsReachesACommand(t *testing.T) {
+	const text = "[tasks.a]\r\ncommand = ['sh', '-c', '''\r\none\r\ntwo''', \"\\r\\n\"]\r\n# added on Unix\n"
+	c, findings := Parse("f", []byte(text))
+	want := []string{"sh", "-c", "one\ntwo", "\r\n"}
+	if got := c.Tasks["a"].Command; len(findings) > 0 || !slices.Equal(got, want) {
+		t.Errorf("the command is %q with the findings %v, want %q", got, findings, want)
 	}
 }
 

@@ -122,7 +122,7 @@ func readCrontab(c *console.Console, path string) (string, error) {
 	if err != nil {
 		return "", core.Faultf(core.CodeBadInput, "cannot read %s: %v", path, err)
 	}
-	return string(textfile.UnixLines(text)), nil
+	return string(text), nil
 }
 
 // newConversion reads the flags, and decides what they leave open.

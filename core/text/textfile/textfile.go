@@ -1,9 +1,8 @@
 // Package textfile reads files as people save them.
 //
-// Editors and shells of Windows put a byte-order mark in front, save in UTF-16, and end
-// lines with CR LF. What is meant is plain all the same, so Decode gives it in UTF-8,
-// and UnixLines with Unix's ends of lines. What is no text for certain is refused: it is
-// not guessed which code page somebody had.
+// Editors and shells of Windows put a byte-order mark in front, and save in UTF-16. Decode
+// converts such a file to UTF-8. It refuses any other encoding, and guesses no code page.
+// Line ends stay as they are, because each format has its own rule for CR LF.
 //
 // A file is read only if it is not larger than its reader has use for, so that a wrong
 // name costs neither time nor memory.
@@ -132,15 +131,6 @@ func Decode(b []byte) ([]byte, error) {
 }
 
 func lineOf(text []byte, at int) int { return bytes.Count(text[:at], []byte("\n")) + 1 }
-
-// UnixLines gives a text with Unix's ends of lines if all of its lines end as on
-// Windows. A text that has both is left as it is: there, a CR is meant.
-func UnixLines(text []byte) []byte {
-	if ends := bytes.Count(text, []byte("\r\n")); ends == 0 || ends != bytes.Count(text, []byte("\n")) {
-		return text
-	}
-	return bytes.ReplaceAll(text, []byte("\r\n"), []byte("\n"))
-}
 
 // CheckLineEnds returns an error if the lines of a text end in CR alone, as on old Macs. Such a
 // text would be read as one line.

@@ -27,12 +27,12 @@ func TestATextIsReadAsItWasMeant(t *testing.T) {
 	}
 }
 
-func TestOnlyWindowsLinesAreChanged(t *testing.T) {
-	for saved, want := range map[string]string{
-		"a\r\nb\r\n": "a\nb\n", "a\r\nb": "a\nb", "a\nb\r\n": "a\nb\r\n", "a\n": "a\n", "a\rb": "a\rb", "": "",
+func TestLinesThatEndInCRAloneAreRefused(t *testing.T) {
+	for saved, want := range map[string]bool{
+		"a\rb": true, "a\rb\r": true, "a\rb\r\n": true, "a\r\nb\r\n": false, "a\nb\rc\n": false, "a\r": false, "": false,
 	} {
-		if got := string(UnixLines([]byte(saved))); got != want {
-			t.Errorf("%q is %q, not %q", saved, got, want)
+		if err := CheckLineEnds([]byte(saved)); (err != nil) != want {
+			t.Errorf("CheckLineEnds(%q) = %v, want an error: %t", saved, err, want)
 		}
 	}
 }
