@@ -133,7 +133,7 @@ func moveLock(c *call.Call) error {
 		list, err := cl.Locks(ctx)
 		if errors.Is(err, client.ErrTimeout) {
 			return core.Faultf(core.CodeTimeout, "the lock %s has not moved to %s yet", move.Name, move.To).
-				WithHint("a holder that is not hb lock 0.3 or later moves only when it is stopped; hb lock --list shows the holder")
+				WithHint("a holder that is not hb lock moves only when it is stopped; hb lock --list shows the holder")
 		}
 		if err != nil {
 			return err

@@ -36,7 +36,7 @@ you need those files, fetch them before you run hb leave.
 
 If the node has the only copy of a result and no member takes it, hb leave names
 the tasks and exits with status 1, and the node stays. The same happens while
-another member runs hb 0.12 or older, and so could not read the copies. With
+another member still runs hb 0.12, and so could not read the copies. With
 --force, the node tries for ten seconds and then leaves, and hb names the tasks
 whose results are lost. If a command such as hb run is still reading results
 from the node, the node waits for that command. The node also stays if it has

@@ -9,7 +9,8 @@ as it arrives, and exits with the exit code of CMD:
     hb run --all --fold -- uname -r
     hb run --send words.txt --fetch sorted.txt -- sort words.txt -o sorted.txt
 
-hb run is the same as hb submit --wait. If the member that runs the task fails,
+hb run is the same as hb submit --wait, except that it does not wait for a safety
+copy of large files (see SENDING FILES). If the member that runs the task fails,
 another member runs it again, unless you give --once.
 
 HOW THE COMMAND RUNS
@@ -206,6 +207,10 @@ When a command ends, hb prints its output in one piece. With --keep-order, hb
 prints the output in the order of the file. --json prints one JSON object for
 each line of the file.
 
+On a terminal, hb estimates how much longer the list will take. If the lines'
+files differ in size, hb learns from the ended lines how much the size matters.
+It shows no estimate while it cannot tell.
+
 If one command fails, the others still run. To stop after some failures, use
 --max-failures. hb exits with the highest exit code of all the commands.
 "hb task retry --failed ID" repeats the commands that have failed. Afterwards,
@@ -247,10 +252,6 @@ If a line lacks a column that a placeholder needs, hb names the line and runs
 nothing. With --header, each line must have all the named columns, and no value
 behind them. hb also refuses a name in braces that the header does not have,
 except in code for programs like awk, jq or python -c.
-
-On a terminal, hb estimates how much longer the list will take. If the lines'
-files differ in size, hb learns from the ended lines how much the size matters.
-It shows no estimate while it cannot tell.
 
 SENDING FILES
 
@@ -304,9 +305,9 @@ machine. With --all, that directory is named after the member. Otherwise its
 name is the element's number. So the file out/a.mp3 of element 3 arrives as
 3/out/a.mp3. With --fetch out/a.mp3:songs/ it arrives as songs/3/a.mp3.
 
-If PATH contains a placeholder, as in --fetch {}.gz, hb makes no numbered
-directories. Each element's file then needs a path of its own, or hb reports an
-error.
+With --each, PATH may contain a placeholder, as in --fetch {}.gz. hb then makes
+no numbered directories, so each line's file needs a path of its own, or hb
+reports an error. With --array, hb refuses a placeholder in --fetch.
 
 With --each or --array, hb does not copy the files of a cancelled element,
 because they may be cut off. hb fetch still gets them. "hb help fetch" also
