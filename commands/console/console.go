@@ -148,11 +148,8 @@ const narrowWidth = 100
 // ListTime is like Time, but on a narrow terminal it leaves out the year and the seconds, or the
 // time of day if t is more than half a year away.
 func (c *Console) ListTime(t *time.Time) string {
-	switch width := c.Width(); {
-	case t == nil || c.Form != "table" || width == 0 || width >= narrowWidth:
+	if width := c.Width(); t == nil || c.Form != "table" || width == 0 || width >= narrowWidth {
 		return c.Time(t)
-	case time.Since(*t).Abs() > 183*24*time.Hour:
-		return t.Local().Format(time.DateOnly)
 	}
-	return t.Local().Format("01-02 15:04")
+	return render.ShortTime(*t, time.Now())
 }

@@ -26,6 +26,10 @@ type Table struct {
 	Shrink, Drop []string
 	// ShrinkTo is the width below which no column is cut; 0 means minWidth.
 	ShrinkTo int
+	// Cuts are made in order, and only as far as needed, before any of Shrink.
+	Cuts []Cut
+	// KeepEnd names the columns whose cells are cut in the middle, because they often differ at the end.
+	KeepEnd []string
 	// Paint names the column whose words are coloured by what they mean, if any.
 	Paint string
 	// Least are the widths that the columns have also where nothing so wide stands in them;
@@ -33,6 +37,12 @@ type Table struct {
 	Least []int
 	// Bare leaves the header out: the rows go on where another table ended.
 	Bare bool
+}
+
+// A Cut narrows a column, down to a width.
+type Cut struct {
+	Column string
+	To     int
 }
 
 const (
@@ -123,15 +133,30 @@ func (t *Table) fit(rows [][]string, width int) (fitted [][]string, widths []int
 	for _, row := range rows {
 		var cells []string
 		for j, i := range left {
-			cell := row[i]
-			if twwidth.Width(cell) > widths[j] {
-				cell = twwidth.Truncate(cell, widths[j], "…")
+			if slices.Contains(t.KeepEnd, t.Header[i]) {
+				cells = append(cells, clipMiddle(row[i], widths[j]))
+			} else {
+				cells = append(cells, Clip(row[i], widths[j]))
 			}
-			cells = append(cells, cell)
 		}
 		fitted = append(fitted, cells)
 	}
 	return fitted, widths, slices.Index(left, t.painted())
+}
+
+// clipMiddle is like Clip, but keeps the end of the text in up to half of the width.
+func clipMiddle(text string, width int) string {
+	if twwidth.Width(text) <= width {
+		return text
+	}
+	end := ""
+	for i := range text {
+		if twwidth.Width(text[i:]) <= (width-1)/2 {
+			end = text[i:]
+			break
+		}
+	}
+	return Clip(text, width-twwidth.Width(end)) + end
 }
 
 // widths says how wide each of the columns may be, and whether they fit then.
@@ -141,6 +166,13 @@ func (t *Table) widths(rows [][]string, columns []int, width int) (widths []int,
 		needed := t.widest(rows, i)
 		widths = append(widths, needed)
 		total += needed + gap
+	}
+	for _, cut := range t.Cuts {
+		if j := slices.Index(columns, slices.Index(t.Header, cut.Column)); j >= 0 {
+			by := max(0, min(total-width, widths[j]-cut.To))
+			widths[j] -= by
+			total -= by
+		}
 	}
 	floor := cmp.Or(t.ShrinkTo, minWidth)
 	for total > width {
