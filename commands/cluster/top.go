@@ -25,10 +25,12 @@ Each member has a row. It shows the member's stress (0 is idle, 1000 is
 saturated), round-trip time, running tasks and slots. LAG is the number of log
 entries that the member has not applied yet.
 
-Below the members are recent events and, if there is room, the newest tasks.
-Events about tasks are left out. A frequent schedule could fill the screen, so
-hb shows only the newest schedule-fired event and the newest schedule-skipped
-event. To see all events, use hb events.
+Below the members are the tasks that run, with the time that they have taken so
+far, and the running lines of the oldest lists. If there is room, the newest
+tasks that wait or have ended follow. Then come the recent events, without those
+about tasks. A frequent schedule could fill the screen, so hb shows only the
+newest schedule-fired event and the newest schedule-skipped event. To see all
+events, use hb events.
 
 Press q to quit, and ? for a list of all keys. To filter the members, press /
 and type some words, such as dead, zone=a or web1. In a cluster of more than 50

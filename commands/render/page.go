@@ -22,9 +22,11 @@ type Page struct {
 	Detail string
 	// Tail is a title and what happened, oldest first; the newest are shown.
 	Tail []string
-	// Side is likewise about something else. It stands beside the tail where the page is
-	// wide, and else below it, in what room there is.
+	// Side is a title and lines about something else, of which the first are shown. It stands
+	// beside the tail where the page is wide, and else above it.
 	Side []string
+	// Urgent is how many lines of Side, after its title, get room before the tail does.
+	Urgent int
 	// Foot is the last line.
 	Foot string
 	// Over, if there is some, is shown in the place of table and tail.
@@ -119,6 +121,9 @@ func (p *Page) share(width, height, head int) room {
 			if free >= 4*fewEvents {
 				r.side = min(side, free/2)
 			}
+			if p.Urgent > 0 {
+				r.side = max(r.side, min(withGap(p.Side[:1+p.Urgent]), max(fewEvents, free-min(tail, fewEvents))))
+			}
 			r.tail = min(tail, free-r.side)
 			r.side = min(side, free-r.tail)
 			used = r.tail + r.side
@@ -189,13 +194,13 @@ func marked(line string, width int, color bool) string {
 // sections are tail and side.
 func (p *Page) sections(width int, r room) (lines []string) {
 	if width < wideEnough {
-		return append(newest(p.Tail, width, r.tail), newest(p.Side, width, r.side)...)
+		return append(first(p.Side, width, r.side), newest(p.Tail, width, r.tail)...)
 	}
 	half := (width - 2*gap) / 2
 	if len(p.Side) < 2 {
 		half = width
 	}
-	left, right := newest(p.Tail, half, r.tail), newest(p.Side, half, r.side)
+	left, right := newest(p.Tail, half, r.tail), first(p.Side, half, r.side)
 	for i := range max(len(left), len(right)) {
 		line := ""
 		if i < len(left) {
@@ -207,6 +212,11 @@ func (p *Page) sections(width int, r room) (lines []string) {
 		lines = append(lines, line)
 	}
 	return lines
+}
+
+// first is like newest, but takes the lines from the start.
+func first(section []string, width, room int) []string {
+	return newest(section[:min(len(section), max(0, room-1))], width, room)
 }
 
 // newest is a gap, the title, and the newest that there is room for.

@@ -13,6 +13,7 @@ import (
 	"hb/core"
 	"hb/core/api"
 	"hb/core/client/clienttest"
+	"hb/netutil/nettest"
 )
 
 func TestEachKindOfRunWithEachOutputFlag(t *testing.T) {
@@ -116,4 +117,32 @@ func TestWaitShowsTheProgressOfAnArray(t *testing.T) {
 		t.Fatal(err)
 	}
 	apptest.StartOnTerminal(t, node.Socket, "xterm", 80, 24, "task", "wait", strings.TrimSpace(string(id))).Until("67 %  2 of 3")
+}
+
+func TestOnlyATerminalGetsTheDetailsOfTasks(t *testing.T) {
+	t.Parallel()
+	node := clienttest.Start(t, "--name", "a", "--slots", "2")
+	hb := func(args ...string) string {
+		t.Helper()
+		out, err := exec.Command("hb", append([]string{"--socket", node.Socket}, args...)...).Output()
+		if err != nil {
+			t.Fatalf("hb %v: %v", args, err)
+		}
+		return string(out)
+	}
+	hb("exec", "--on", "a", "--", "true")
+	id := hb("submit", "--name", "sweep", "--array", "1-3", "--max-failures", "all", "--", "sh", "-c", "test $HB_ARRAY_INDEX = 3 && exec sleep 1000")
+	nettest.Eventually(t, "two elements have failed", func() bool { return strings.Contains(hb("tasks", "--json"), `"done":2,"failed":2`) })
+	got := apptest.StartOnTerminal(t, node.Socket, "dumb", 100, 24, "tasks").Rest()
+	for _, want := range []string{`true +succeeded +a +\S+ \S+ +\d+m?s +0 +true`, id[:12] + `\w* +sweep +running +- +\S+ \S+ +\d\w+s +- +\(2/3, 2 failed\)`} {
+		if !regexp.MustCompile(want).MatchString(got) {
+			t.Errorf("got\n%s\nwant a line like %s", got, want)
+		}
+	}
+	if got := hb("tasks", "--json"); strings.Contains(got, `"started"`) || strings.Contains(got, `"machines"`) {
+		t.Errorf("the JSON has the details, too: %s", got)
+	}
+	if got := hb("top"); !regexp.MustCompile(`RECENT TASKS\nrunning .*sweep.*\n +a +#3\nsucceeded `).MatchString(got) {
+		t.Errorf("got\n%s\nwant the list, its running element, and then the ended task", got)
+	}
 }

@@ -21,7 +21,8 @@ func (v *View) Page() *render.Page {
 		return p
 	}
 	p.Foot = v.filter.foot() + "q leave  j k choose  / find  s sort: " + v.order() + "  ? help"
-	p.Tail, p.Side = v.tail(), v.side()
+	p.Tail = v.tail()
+	p.Side, p.Urgent = v.side()
 	if shown := v.sorted(); v.selected >= 0 && v.selected < len(shown) {
 		p.Detail = memberDetail(shown[v.selected])
 	}
@@ -76,7 +77,7 @@ const listsShown = 3
 
 // progress returns how far the oldest running lists are.
 func (v *View) progress() (items []render.Item) {
-	for _, t := range v.lists[:min(len(v.lists), listsShown)] {
+	for _, t := range v.tasks.lists[:min(len(v.tasks.lists), listsShown)] {
 		p := t.Progress
 		text := fmt.Sprintf("%d of %d (%d%%)", p.Done, p.Total, 100*uint64(p.Done)/uint64(max(1, p.Total)))
 		if p.Failed > 0 {
@@ -84,8 +85,8 @@ func (v *View) progress() (items []render.Item) {
 		}
 		items = append(items, render.Item{Label: fmt.Sprintf("list %.24s:", cmp.Or(render.Text(t.Schedule), t.Name)), Value: text})
 	}
-	if len(v.lists) > listsShown {
-		items = append(items, render.Item{Value: fmt.Sprintf("and %d more", len(v.lists)-listsShown)})
+	if len(v.tasks.lists) > listsShown {
+		items = append(items, render.Item{Value: fmt.Sprintf("and %d more", len(v.tasks.lists)-listsShown)})
 	}
 	return items
 }
@@ -255,17 +256,38 @@ func memberDetail(m api.Member) string {
 // maxPadding is the width up to which names are aligned. A longer one shifts only its own line.
 const maxPadding = 24
 
-// side returns the lines of recent tasks, newest last.
-func (v *View) side() []string {
-	lines, status, node := []string{"RECENT TASKS"}, 0, 0
-	for _, t := range v.tasks {
-		status, node = max(status, len(t.Status)), max(node, min(len(render.Text(t.Node)), maxPadding))
+// side returns the lines of tasks, and how many of them are about what runs. Those come first, and
+// then the tasks that wait and those that have ended.
+func (v *View) side() (lines []string, running int) {
+	var rows [][4]string
+	add := func(t *api.TaskRow) {
+		command := render.NamedCommand(t)
+		if progress := render.TaskProgress(t); progress != "" {
+			command = "(" + progress + ") " + command
+		}
+		rows = append(rows, [4]string{t.Status, render.TaskTime(t, v.at), render.TaskMachines(t), command})
 	}
-	for _, t := range v.tasks {
-		lines = append(lines, fmt.Sprintf("%s  %-*s  %-*s  %s", clock(t.Submitted, v.at), status, t.Status,
-			node, cmp.Or(render.Text(t.Node), "-"), render.NamedCommand(&t)))
+	for i := range v.tasks.running {
+		t := &v.tasks.running[i]
+		add(t)
+		for _, e := range v.tasks.lines[t.ID] {
+			rows = append(rows, [4]string{"", "", render.Text(e.Node), strings.TrimRight(fmt.Sprintf("  #%d %s", cmp.Or(e.ItemN, e.N), render.Text(e.Item)), " ")})
+		}
 	}
-	return lines
+	running = len(rows)
+	for i := range v.tasks.others {
+		add(&v.tasks.others[i])
+	}
+	status, node := 0, 0
+	for _, row := range rows {
+		status = max(status, len(row[0]))
+		node = max(node, min(len(row[2]), maxPadding))
+	}
+	lines = []string{"RECENT TASKS"}
+	for _, row := range rows {
+		lines = append(lines, fmt.Sprintf("%-*s  %6s  %s  %s", status, row[0], row[1], render.Pad(row[2], node), row[3]))
+	}
+	return lines, running
 }
 
 // tail returns the lines of recent events, newest last.

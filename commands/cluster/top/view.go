@@ -25,9 +25,6 @@ const historyKept = 60
 // eventsShown is how many events are kept to be shown.
 const eventsShown = 100
 
-// tasksShown is how many recent tasks are shown.
-const tasksShown = 30
-
 // View is the last known state of the cluster. It implements live.View.
 type View struct {
 	c        *console.Console
@@ -42,8 +39,7 @@ type View struct {
 	at      time.Time
 	status  *api.Status
 	members []api.Member
-	tasks   []api.TaskRow // submitted last
-	lists   []api.TaskRow // running tasks with elements
+	tasks   tasks
 	rates   rates
 
 	following sync.Once
@@ -69,14 +65,10 @@ func (v *View) Fetch(ctx context.Context, cl *client.Client) (func(), error) {
 	if err != nil {
 		return nil, err
 	}
-	tasks := &api.Tasks{}
-	var lists []api.TaskRow
+	var work tasks
 	if v.c.Form == "table" {
 		list.Members = list.All()
-		if page, err := cl.TaskPage(ctx, client.TaskQuery{Newest: tasksShown}); err == nil {
-			tasks = page
-		}
-		lists = runningLists(ctx, cl)
+		work = fetchTasks(ctx, cl)
 	}
 	at, status := time.Now(), found.Status
 	status.Problems = found.Problems
@@ -85,22 +77,9 @@ func (v *View) Fetch(ctx context.Context, cl *client.Client) (func(), error) {
 		if v.status != nil {
 			v.rates.add(v.status, status, at.Sub(v.at))
 		}
-		v.at, v.status, v.members, v.tasks = at, status, list.Members, tasks.Tasks
-		v.lists = lists
+		v.at, v.status, v.members, v.tasks = at, status, list.Members, work
 		v.selected = min(v.selected, len(v.sorted())-1)
 	}, nil
-}
-
-// runningSearched is among how many running tasks the lists are looked for.
-const runningSearched = 2000
-
-// runningLists returns the running tasks that have elements, oldest first, or none if the node does not answer.
-func runningLists(ctx context.Context, cl *client.Client) []api.TaskRow {
-	page, err := cl.TaskPage(ctx, client.TaskQuery{Newest: runningSearched, Status: []string{api.Running, api.Assigned, api.Cancelling}})
-	if err != nil {
-		return nil
-	}
-	return slices.DeleteFunc(page.Tasks, func(t api.TaskRow) bool { return t.Progress == nil })
 }
 
 // follow stores recent events. It drops its error, which the next Fetch reports.
