@@ -185,6 +185,8 @@ func (o *Options) table() []group {
 				usage: "with --all: run `COMMAND` on each member afterwards, and count the member as failed unless it succeeds; COMMAND is a named task or a command line; hb retries it for up to a minute"},
 		}},
 		{"What hb does", []option{
+			{name: "name", field: &o.Label, in: Run | Submit,
+				usage: "call it `NAME` in lists and events (default: the name of its program, such as sh)"},
 			{name: "wait", field: &o.Wait, in: Submit,
 				usage: "wait for the task, print its output, and exit with its exit code, like hb run"},
 			{name: "dry-run", field: &o.DryRun, in: Run | Submit,
@@ -193,8 +195,6 @@ func (o *Options) table() []group {
 				usage: "print on stderr which members may run it, and why"},
 		}},
 		{"Seldom needed", []option{
-			{name: "name", field: &o.Label, in: Run | Submit,
-				usage: "call it `NAME` in lists and events (default: the name of its program)"},
 			{name: "prefer", field: &o.Prefer, in: common, shown: places{190, 160, 130},
 				usage: "choose the member that is most `idle`, instead of the one that should finish first"},
 			{name: "weight", field: &o.Weight, in: common, shown: places{170, 140, 90},
