@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 
+	"hb/commands/render"
 	"hb/core"
 	"hb/core/api"
 	"hb/core/text/hostlist"
@@ -25,10 +26,25 @@ func SelectMachines(words []string, all []api.Member, unknown func(word string) 
 		}
 		return ids, nil
 	})
-	if errors.As(err, new(hostlist.NoMatchError)) {
-		return nil, core.Faultf(core.CodeUnheard, "%v", err).WithHint("hb members lists them")
+	if unmatched, ok := errors.AsType[hostlist.NoMatchError](err); ok {
+		return nil, core.Faultf(core.CodeUnheard, "%v", err).WithHint("%s", UnknownHint(unmatched.Pattern, all))
 	}
 	return ids, err
+}
+
+// UnknownHint returns the hint for a word that names none of the machines.
+func UnknownHint(word string, all []api.Member) string {
+	present := slices.DeleteFunc(slices.Clone(all), func(m api.Member) bool { return m.Status == "left" })
+	return hostlist.UnknownHint(word, machinesOf(present))
+}
+
+// MemberArg returns the first argument, which names one member, or "". Like --on, it may be the text
+// of a file with comments.
+func (c *Call) MemberArg() string {
+	if parts := hostlist.Split(First(c.Words)); len(parts) == 1 && parts[0] != "" {
+		return parts[0]
+	}
+	return First(c.Words)
 }
 
 // SelectListed returns the IDs of the machines that a value of --on selects. Unknown names select nothing.
@@ -52,6 +68,7 @@ func machinesOf(all []api.Member) []hostlist.Machine {
 	machines := make([]hostlist.Machine, len(all))
 	for i := range all {
 		machines[i] = hostlist.Machine{ID: all[i].ID, Name: all[i].Name}
+		machines[i].Addr, _ = hostlist.ParseAddress(render.Text(all[i].Address)) // a worker has none
 	}
 	return machines
 }

@@ -48,7 +48,8 @@ NAME, or read the list through a pipe (hb members | less).
               times are normal in a large cluster; not in -o plain
 
 Members that left more than an hour ago appear only if you name them or give
---status left. A shortened list has none that have left.
+--status left. A shortened list has none that have left. --status drained selects
+the members that are drained, whether they are alive or not.
 
 Below the table, hb prints on stderr the problems of the cluster and its
 members. If you list only some members, the problems of the others are left out.
@@ -80,6 +81,7 @@ ever had, it exits 66.
 
 The fields of -o plain are NAME, ID, ADDRESS, STATUS, ROLE, STRESS, RTT, TASKS,
 APPLIED, VERSION and TAGS. HAS and POOL follow if any listed machine has them.
+If any is drained, a last field says "drained" for those that are.
 
 SELECTING MACHINES
 
@@ -93,9 +95,10 @@ and hb copy, take these forms. hb exec --dry-run shows what --on selects.
     '!web2'           all but web2
     "$(cat hosts)"    the lines of a file, in which # begins a comment
 
-Each part must match a machine. With --on, a pattern matches only members, or
-the workers of --pool. --where narrows a selection by tags. For the machines
-without a tag, write --where 'TAG=""'; hb refuses TAG= alone.
+Each part must match a machine. An address or a full host name matches none, but
+the hint names the machine that has it. With --on, a pattern matches only
+members, or the workers of --pool. --where narrows a selection by tags. For the
+machines without a tag, write --where 'TAG=""'; hb refuses TAG= alone.
 
 A ! covers only one part, so write '!db1,!db2' to leave out both. hb refuses
 '!db1,db2'. The value of --where is neither a list nor a pattern, so hb also
@@ -140,13 +143,13 @@ Examples:
 
 // MemberStatuses lists the values of hb members --status.
 func MemberStatuses() []string {
-	return []string{"alive", "suspect", "dead", "left", "unreachable", "pending"}
+	return []string{"alive", "suspect", "dead", "left", "unreachable", "pending", "drained"}
 }
 
 func runMembers(c *call.Call) error {
 	statuses := MemberStatuses()
 	if c.Bool("agreed") {
-		statuses = []string{"up", "down", "left", "pending"}
+		statuses = []string{"up", "down", "left", "pending", "drained"}
 	}
 	if c.Bool("stale") && !c.Bool("agreed") {
 		return call.Usagef("--stale is for --agreed: the list is this node's own belief")
@@ -256,7 +259,7 @@ func membersState(list *api.Members) string {
 
 // workText formats the number of tasks on a member and, in a table, whether it accepts more.
 func workText(c *call.Call, m api.Member) string {
-	if m.Drained && c.Format == "table" && m.Status != "left" {
+	if isDrained(m) && c.Format == "table" {
 		return render.Slots(m.Tasks) + " drained"
 	}
 	return render.Slots(m.Tasks)
@@ -312,6 +315,15 @@ func membersTable(c *call.Call, list *api.Members) *render.Table {
 		t.Header = append(t.Header, "POOL")
 		for i, m := range list.Members {
 			t.Rows[i] = append(t.Rows[i], m.Pool)
+		}
+	}
+	if c.Format == "plain" && slices.ContainsFunc(list.Members, isDrained) { // scripts parse TASKS, so it comes last
+		for i, m := range list.Members {
+			word := ""
+			if isDrained(m) {
+				word = "drained"
+			}
+			t.Rows[i] = append(t.Rows[i], word)
 		}
 	}
 	return t

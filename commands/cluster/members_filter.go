@@ -59,7 +59,7 @@ func namedMembers(c *call.Call, list *api.Members) ([]string, error) {
 		if has(list.Pending, word) {
 			return nil, fault.WithHint("it was let in, but has not started: hb members --status pending")
 		}
-		return nil, fault.WithHint("%s", hostlist.UnknownHint(word))
+		return nil, fault.WithHint("%s", call.UnknownHint(word, all))
 	})
 }
 
@@ -98,7 +98,7 @@ func filterMembers(c *call.Call, list *api.Members) (err error) {
 			m.Pool != "" && !m.Self && hidesWorkers(c),
 			m.Pool == "" && c.Bool("workers"),
 			len(c.Words) > 0 && !slices.Contains(named, m.ID),
-			c.IsSet("status") && !slices.Contains(c.List("status"), status),
+			c.IsSet("status") && !hasStatus(m, status, c.List("status")),
 			!hasTags(m.Tags, c.StringSlice("tag")):
 			return true
 		}
@@ -106,6 +106,14 @@ func filterMembers(c *call.Call, list *api.Members) (err error) {
 	})
 	return nil
 }
+
+// hasStatus reports whether a member, which is shown with status, has one of the wanted ones.
+func hasStatus(m api.Member, status string, wanted []string) bool {
+	return slices.Contains(wanted, status) || isDrained(m) && slices.Contains(wanted, "drained")
+}
+
+// isDrained reports whether a member is drained and has not left.
+func isDrained(m api.Member) bool { return m.Drained && m.Status != "left" }
 
 // hasTags reports whether tags has each K=V of wanted.
 func hasTags(tags map[string]string, wanted []string) bool {

@@ -72,7 +72,7 @@ func runDrain(c *call.Call) error {
 	if err != nil {
 		return err
 	}
-	body := api.DrainBody{Node: call.First(c.Words), Wait: !c.Bool("no-wait"), Force: c.Bool("force")}
+	body := api.DrainBody{Node: c.MemberArg(), Wait: !c.Bool("no-wait"), Force: c.Bool("force")}
 	if c.IsSet("kill-after") {
 		kill := c.Duration("kill-after")
 		body.KillAfter = new(kill.Seconds())
@@ -104,7 +104,7 @@ func runDrain(c *call.Call) error {
 	}
 	if err == nil {
 		warnOfResults(c, departure, "no other member has the results of %s")
-		locks.NoteLocksOn(c, cl, call.First(c.Words))
+		locks.NoteLocksOn(c, cl, c.MemberArg())
 	}
 	return err
 }

@@ -100,7 +100,7 @@ func runForget(c *call.Call) error {
 	if err != nil {
 		return err
 	}
-	if err := c.Confirm(fmt.Sprintf("%s will be removed from the cluster for good.", c.Words[0])); err != nil {
+	if err := c.Confirm(fmt.Sprintf("%s will be removed from the cluster for good.", c.MemberArg())); err != nil {
 		return err
 	}
 	ctx, cancel, err := c.RequestContext()
@@ -108,14 +108,14 @@ func runForget(c *call.Call) error {
 		return err
 	}
 	defer cancel()
-	hint, before := keyHint(ctx, cl, c.Words[0]), tokensOf(ctx, cl)
-	pool := poolOf(ctx, cl, c.Words[0])
+	hint, before := keyHint(ctx, cl, c.MemberArg()), tokensOf(ctx, cl)
+	pool := poolOf(ctx, cl, c.MemberArg())
 	if ctx.Err() == nil {
 		limit, _ := c.Timeout(forgetTimeout) // RequestContext has checked it
 		ctx, cancel = c.WithTimeout(limit)
 		defer cancel()
 	}
-	departure, err := cl.ForgetWith(ctx, api.ForgetBody{Node: c.Words[0], Force: c.Bool("force")})
+	departure, err := cl.ForgetWith(ctx, api.ForgetBody{Node: c.MemberArg(), Force: c.Bool("force")})
 	listLost(c.Stderr, departure)
 	warnOfResults(c, departure, "the results of %s are lost")
 	if err == nil && !c.Quiet {
@@ -143,11 +143,11 @@ func runForget(c *call.Call) error {
 		return err
 	}
 	list, askErr := cl.Members(ctx)
-	if askErr != nil || !slices.ContainsFunc(list.All(), func(m api.Member) bool { return m.Name == c.Words[0] && m.Status == "left" }) {
+	if askErr != nil || !slices.ContainsFunc(list.All(), func(m api.Member) bool { return m.Name == c.MemberArg() && m.Status == "left" }) {
 		return err
 	}
 	if !c.Quiet {
-		fmt.Fprintf(c.Stderr, "hb: %s had already left\n", render.Safe(c.Words[0]))
+		fmt.Fprintf(c.Stderr, "hb: %s had already left\n", render.Safe(c.MemberArg()))
 	}
 	if fault.Cause == core.CauseTokenValid {
 		fmt.Fprintf(c.Stderr, "hb: %s\n%s\n", render.Safe(fault.Message), render.Hint(fault.Hint))

@@ -49,7 +49,7 @@ func runResume(c *call.Call) error {
 		return err
 	}
 	defer done()
-	name := call.First(c.Words)
+	name := c.MemberArg()
 	err = cl.Resume(ctx, name)
 	if fault, ok := errors.AsType[*core.Fault](err); ok && fault.Code == core.CodeUnheard {
 		if sc, err := cl.Schedule(ctx, name); err == nil && sc.Name == name {

@@ -184,7 +184,7 @@ func setVote(wish string) func(*call.Call) error {
 		if len(c.Words) == 0 {
 			return call.Usagef("%s needs a member's name or ID", c.Name())
 		}
-		who := c.Words[0]
+		who := c.MemberArg()
 		set := func(ctx context.Context, cl *client.Client) (*api.Voters, error) {
 			return cl.SetVote(ctx, who, wish, wish == "demoted" && c.Bool("force"))
 		}

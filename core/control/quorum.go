@@ -70,7 +70,7 @@ func (s server) forget(r *http.Request) (any, error) {
 	}
 	id, fault := view.Find(want.Node)
 	if fault != nil && fault.Code == core.CodeUnheard {
-		id, fault = (&status.MembersView{Members: view.Pending}).Find(want.Node)
+		id, fault = (&status.MembersView{Members: view.Pending, Others: view.Others}).Find(want.Node)
 	}
 	if fault != nil && fault.Code == core.CodeUnheard && len(view.OpenTokens) > 0 {
 		return nil, departedFault(want.Node, view.OpenTokens)

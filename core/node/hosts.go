@@ -135,7 +135,7 @@ func (h tasksHost) ReadOutput(read *wire.RunnerRead) {
 func (h tasksHost) ReadCopy(read *wire.RunnerRead) { h.n.put(ReadCopy{Read: read}) }
 
 func (h tasksHost) CheckMember(word string) *core.Fault {
-	view := h.n.status.Members(h.n.view.Lookup(word))
+	view := h.n.status.Called(word)
 	_, f := view.Find(word)
 	return f
 }

@@ -67,19 +67,6 @@ func commentStart(line string) int {
 	return -1
 }
 
-// UnknownHint returns the hint for a word that names no machine.
-func UnknownHint(word string) string {
-	// clush and ansible take @NAME, and pdsh takes ^FILE.
-	hasFileMark := strings.HasPrefix(word, "@") || strings.HasPrefix(word, "^")
-	switch {
-	case strings.HasPrefix(word, "#"):
-		return "a # begins a comment, and the list needs a name outside of comments"
-	case hasFileMark && word != "@leader", strings.Contains(word, "/"):
-		return `hb members lists them; to take a list from a file, let the shell read it, as in --on "$(cat FILE)"`
-	}
-	return "hb members lists them"
-}
-
 // Expand returns the names of a list such as web[01-03,7].lan,db1, in order and
 // each once. A range keeps the width of its first number. Patterns and exclusions are left to Select.
 func Expand(list string) ([]string, error) {
@@ -136,6 +123,7 @@ func cutWord(list string) (word, rest string, more bool) {
 func expandWord(word string, room int) ([]string, error) {
 	prefix, rest, ranged := strings.Cut(word, "[")
 	ranges, suffix, closed := strings.Cut(rest, "]")
+	_, isAddress := ParseAddress(strings.TrimPrefix(word, "!"))
 	switch {
 	case word == "":
 		return nil, fmt.Errorf("a member of the list is empty")
@@ -143,7 +131,7 @@ func expandWord(word string, room int) ([]string, error) {
 		return nil, fmt.Errorf("%q: expected one pair of brackets, as in web[1-3]", word)
 	case word == "!":
 		return nil, fmt.Errorf("a ! must be followed by a name")
-	case (!ranged || isCharacterSet(ranges)) && room > 0:
+	case (!ranged || isAddress || isCharacterSet(ranges)) && room > 0:
 		return []string{word}, nil
 	}
 	if room <= 0 {

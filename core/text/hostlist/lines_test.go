@@ -54,7 +54,7 @@ func TestTheHintForAnUnknownNameFitsTheMistake(t *testing.T) {
 		"@leader": "hb members lists them",
 		"web9":    "hb members lists them",
 	} {
-		if got := UnknownHint(word); !strings.HasSuffix(got, want) {
+		if got := UnknownHint(word, nil); !strings.HasSuffix(got, want) {
 			t.Errorf("UnknownHint(%q) = %q, want it to end in %q", word, got, want)
 		}
 	}

@@ -2,6 +2,7 @@ package hostlist
 
 import (
 	"fmt"
+	"net/netip"
 	"slices"
 	"strings"
 	"unicode"
@@ -10,7 +11,10 @@ import (
 )
 
 // A Machine is what a pattern can select.
-type Machine struct{ ID, Name string }
+type Machine struct {
+	ID, Name string
+	Addr     netip.AddrPort // only for hints; it may be unknown
+}
 
 // A NoMatchError is the error for a pattern that matches no machine.
 type NoMatchError struct{ Pattern string }
