@@ -142,7 +142,7 @@ func TestOnlyATerminalGetsTheDetailsOfTasks(t *testing.T) {
 	if got := hb("tasks", "--json"); strings.Contains(got, `"started"`) || strings.Contains(got, `"machines"`) {
 		t.Errorf("the JSON has the details, too: %s", got)
 	}
-	if got := hb("top"); !regexp.MustCompile(`RECENT TASKS\nrunning .*sweep.*\n +a +#3\nsucceeded `).MatchString(got) {
+	if got := hb("top"); !regexp.MustCompile(`RECENT TASKS\n.* running .*sweep.*\n +a +#3\n.* succeeded `).MatchString(got) {
 		t.Errorf("got\n%s\nwant the list, its running element, and then the ended task", got)
 	}
 }

@@ -265,7 +265,7 @@ func (v *View) side() (lines []string, running int) {
 		if progress := render.TaskProgress(t); progress != "" {
 			command = "(" + progress + ") " + command
 		}
-		rows = append(rows, [4]string{t.Status, render.TaskTime(t, v.at), render.TaskMachines(t), command})
+		rows = append(rows, [4]string{t.Status, cmp.Or(render.TaskTime(t, v.at), "-"), render.TaskMachines(t), command})
 	}
 	for i := range v.tasks.running {
 		t := &v.tasks.running[i]
@@ -285,7 +285,7 @@ func (v *View) side() (lines []string, running int) {
 	}
 	lines = []string{"RECENT TASKS"}
 	for _, row := range rows {
-		lines = append(lines, fmt.Sprintf("%-*s  %6s  %s  %s", status, row[0], row[1], render.Pad(row[2], node), row[3]))
+		lines = append(lines, fmt.Sprintf("%6s  %-*s  %s  %s", row[1], status, row[0], render.Pad(row[2], node), row[3]))
 	}
 	return lines, running
 }

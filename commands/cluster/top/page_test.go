@@ -56,7 +56,7 @@ func TestWhatRunsComesFirstOnASmallScreen(t *testing.T) {
 			t.Fatal(err)
 		}
 		got := strings.Join(lines, "\n")
-		first := regexp.MustCompile(`RECENT TASKS\nrunning +1m30s +- +\(9/40\) resize\n +web2 +#10 img10.png\n(?s:.*)RECENT EVENTS`)
+		first := regexp.MustCompile(`RECENT TASKS\n +1m30s +running +- +\(9/40\) resize\n +web2 +#10 img10.png\n(?s:.*)RECENT EVENTS`)
 		if !first.MatchString(got) || strings.Count(got, " over") != wantEnded {
 			t.Errorf("at %d lines, want the list and its line, %d ended tasks, and events; got\n%s", height, wantEnded, got)
 		}
