@@ -29,4 +29,6 @@ type Kept struct {
 	LostUntil *time.Time `json:"lost_until"`
 	// HistoryDamaged is when this node last found its history.db damaged, deleted or replaced.
 	HistoryDamaged *time.Time `json:"history_damaged,omitempty"`
+	// HistoryFault says why this node cannot read or write its history.db now, unless the disk is full.
+	HistoryFault string `json:"history_fault,omitempty"`
 }

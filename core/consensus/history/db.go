@@ -221,6 +221,19 @@ func (db *DB) Repairs() Repairs {
 	return *db.file.repairs.Load()
 }
 
+// Fault returns the error of the last read or write of the file, or nil if both have worked. It never waits.
+func (db *DB) Fault() error {
+	if db.file == nil {
+		return nil
+	}
+	for _, err := range []*error{db.file.readFault.Load(), db.file.writeFault.Load()} {
+		if err != nil && *err != nil {
+			return *err
+		}
+	}
+	return nil
+}
+
 // Pending returns about how many bytes wait for a flush.
 func (db *DB) Pending() int {
 	db.mu.Lock()

@@ -11,11 +11,13 @@ import (
 	"maps"
 	"os"
 	"runtime/debug"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	bolt "go.etcd.io/bbolt"
+	bolterrors "go.etcd.io/bbolt/errors"
 	"golang.org/x/sys/unix"
 )
 
@@ -45,6 +47,8 @@ type file struct {
 	onDamage func(string) // may be nil
 	lostAt   atomic.Int64 // when this process has found damage, in Unix nanoseconds
 	repairs  atomic.Pointer[Repairs]
+	// readFault and writeFault are the errors of the last read and the last write, or nil.
+	readFault, writeFault atomic.Pointer[error]
 
 	// mu admits one transaction at a time. When bbolt faults it may keep its locks, for which any
 	// other transaction would wait forever.
@@ -73,10 +77,34 @@ func guarded(do func() error) (err error) {
 
 func openBolt(path string, readOnly bool) (*bolt.DB, error) {
 	db, err := bolt.Open(path, 0o600, &bolt.Options{Timeout: time.Second, ReadOnly: readOnly, FreelistType: bolt.FreelistMapType})
-	if err == nil {
-		db.AllocSize = growBy
+	if err != nil {
+		return nil, explainOpen(path, err)
 	}
-	return db, err
+	db.AllocSize = growBy
+	return db, nil
+}
+
+// explainOpen adds the path and the likely cause to an error of bolt.Open, which returns those of
+// mmap(2) and flock(2) as bare numbers.
+func explainOpen(path string, err error) error {
+	errno, bare := err.(unix.Errno)
+	switch {
+	case errors.Is(err, bolterrors.ErrTimeout):
+		return fmt.Errorf("another program has locked %s: %w", path, err)
+	case bare && errno == unix.ENOMEM:
+		return fmt.Errorf("cannot map %s into memory: %w; the node may have a limit on its address space", path, err)
+	case bare:
+		return fmt.Errorf("cannot lock %s or map it into memory: %w; the data directory needs a file system with flock(2) and mmap(2)", path, err)
+	}
+	return withPath(path, err)
+}
+
+// withPath makes sure that an error names the file.
+func withPath(path string, err error) error {
+	if err == nil || strings.Contains(err.Error(), path) {
+		return err
+	}
+	return fmt.Errorf("%s: %w", path, err)
 }
 
 // use verifies the file as far as needed, and runs a transaction unless do is nil. On damage it
@@ -84,6 +112,23 @@ func openBolt(path string, readOnly bool) (*bolt.DB, error) {
 func (f *file) use(within scope, write bool, do func(*bolt.Tx) error) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	err := f.useLocked(within, write, do)
+	if errors.Is(err, errClosed) {
+		return err
+	}
+	err = withPath(f.path, err)
+	switch {
+	case write:
+		f.writeFault.Store(&err)
+		f.readFault.Store(nil) // the write has opened the file, or failed to
+	case do != nil:
+		f.readFault.Store(&err)
+	}
+	return err
+}
+
+// useLocked is use for a caller that holds mu.
+func (f *file) useLocked(within scope, write bool, do func(*bolt.Tx) error) error {
 	for repaired := false; ; repaired = true {
 		err := f.open(within, write)
 		if err == nil && f.source != nil && do != nil {

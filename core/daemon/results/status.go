@@ -30,6 +30,10 @@ func (k *Keeper) Status(ctx context.Context) *api.Kept {
 	if stored.DroppedJob != "" {
 		kept.DroppedJob = &stored.DroppedJob
 	}
+	if err := k.db.Fault(); err != nil && !isFull(err) { // a full disk is a problem of its own
+		kept.HistoryFault = err.Error()
+		kept.Fetching = false // other members cannot help
+	}
 	return kept
 }
 

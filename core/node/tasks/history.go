@@ -105,7 +105,8 @@ func (p *Part) HandleRecalled(ev Recalled) {
 }
 
 func unreadableHistory(err error) *core.Fault {
-	return core.Faultf(core.CodeIO, "this node cannot read its history of tasks: %v", err).WithHint("ask another member")
+	return core.Faultf(core.CodeIO, "this node cannot read its history of tasks: %v", err).
+		WithHint("hb status says what to do; meanwhile, another member may have the records")
 }
 
 func stillFetching(task core.TaskID) *core.Fault {
