@@ -95,7 +95,9 @@ func (j *judge) disk() {
 	}
 	if lost := Missing(s.Kept, j.Now.Add(-24*time.Hour)); lost != "" {
 		p := j.add("not-kept", s.Name, "%s", lost)
-		if s.Kept.Dropped != nil && s.Kept.Dropped.After(j.Now.Add(-24*time.Hour)) {
+		if s.Kept.HistoryFault != "" {
+			p.because("%s", s.Kept.HistoryFault).fix("remove that cause, or move the data directory of %s to a local file system", s.Name)
+		} else if s.Kept.Dropped != nil && s.Kept.Dropped.After(j.Now.Add(-24*time.Hour)) {
 			p.fix("make room on the disk of %s", s.Name)
 		}
 	}
@@ -132,6 +134,8 @@ func (j *judge) reserve(d Disk, holdsData bool) {
 func Missing(k *api.Kept, since time.Time) string {
 	switch {
 	case k == nil:
+	case k.HistoryFault != "":
+		return "this node cannot use its history.db, which has the records of older tasks"
 	case k.Dropped != nil && k.DroppedJob != nil && k.Dropped.After(since):
 		return fmt.Sprintf("for lack of room this node has deleted results early (outputs: %d, records: %d), last of %s at %s", k.DroppedOutputs, k.DroppedRecords, *k.DroppedJob, stamp(*k.Dropped))
 	case k.Fetching:

@@ -251,6 +251,7 @@ var incidents = []struct {
 	{"lock-vacant", "only c", func(f *Facts) { f.Locks = []api.LockRecord{{Name: "db", LastHolder: "c"}} }},
 	{"state-machine", "full", func(f *Facts) { f.Status.StateMachines = []api.StateMachine{{Warning: "full"}, {}} }},
 	{"not-kept", "are lost", func(f *Facts) { f.Status.Kept = &api.Kept{LostUntil: &f.Now} }},
+	{"not-kept", "cannot map", func(f *Facts) { f.Status.Kept = &api.Kept{HistoryFault: "cannot map history.db"} }},
 	{"jobs-unchecked", "note", func(f *Facts) { f.Partial = true }},
 	{"member-suspect", "note", func(f *Facts) { f.Members[2].Status = "suspect" }},
 	{"", "a member not met yet", func(f *Facts) { f.Members[2].Status, f.Status.Uptime = "suspect", 5 }},
