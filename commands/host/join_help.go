@@ -12,9 +12,9 @@ receiver belongs to the token's cluster. So an impostor cannot steal the token.
 
 FINDING A MEMBER
 
-HOST:PORT is the member to ask; the default port is 7117. If you name no member,
-hb join asks the seeds under [cluster] in hb.toml, or finds a member by
-broadcast and multicast.
+HOST:PORT is the member to ask; the default port is 7117. Before a port, an IPv6
+address needs brackets. If you name no member, hb join asks the seeds under
+[cluster] in hb.toml, or finds a member by broadcast and multicast.
 
 If no member answers, hb join fails at once. With --timeout DURATION it keeps
 trying for DURATION, and with --timeout 0 for ever. This lets you set up all
@@ -75,6 +75,9 @@ name, and the dead member is forgotten (see hb help forget). The new member does
 not inherit the old member's tags. Nor does it inherit the effect of hb drain,
 hb voters promote or hb voters demote. hb prints the commands that restore these
 settings.
+
+hb refuses a new name that differs only in case from another machine's. To
+replace that machine, give --name with its spelling.
 
 Unlike hb forget, --replace does not revoke the token with which the old member
 joined. If that token may be in the wrong hands, use hb token revoke.

@@ -3,6 +3,7 @@ package ledger
 import (
 	"bytes"
 	"slices"
+	"strings"
 	"time"
 
 	"hb/core"
@@ -127,7 +128,29 @@ func (s *State) WouldAdmit(c *wire.Admit, wall int64) *wire.Verdict {
 			return v
 		}
 	}
-	return s.whyNotName(c)
+	if v := s.whyNotName(c); v != nil || k.old.GetName() == c.Name {
+		return v
+	}
+	return s.whyNotSpelling(c)
+}
+
+// whyNotSpelling refuses a new name that differs only in case from another machine's. Host names ignore
+// case, so that is most likely the same machine, installed anew. Apply does not have this rule, because
+// old logs may hold such names.
+func (s *State) whyNotSpelling(c *wire.Admit) *wire.Verdict {
+	if holder, _ := s.holderOf(c.Name, core.NodeID(c.Node)); holder != 0 { // it is being replaced
+		return nil
+	}
+	holder, name, state := s.holderFunc(core.NodeID(c.Node), func(name string) bool { return strings.EqualFold(name, c.Name) })
+	if holder == 0 {
+		return nil
+	}
+	v := refuse(core.CodeBadInput, "the name %s differs only in case from that of %s (%v), which is %s", c.Name, name, holder, state)
+	v.Hint = "to take its place: --replace --name " + name + "; or remove it first: hb forget " + name + "; or choose another name with --name"
+	if state == directory.Up && !c.Replace {
+		v.Hint = "choose another name with --name"
+	}
+	return v
 }
 
 // renewable is what a certificate must have left for a machine that is let in
@@ -193,17 +216,23 @@ func (s *State) whyNotName(c *wire.Admit) *wire.Verdict {
 // holderOf finds who else has a name: somebody in the directory who has not left,
 // or was let in and has not come yet.
 func (s *State) holderOf(name string, not core.NodeID) (core.NodeID, string) {
+	holder, _, state := s.holderFunc(not, func(other string) bool { return other == name })
+	return holder, state
+}
+
+// holderFunc is like holderOf for the first name that matches, and also returns that name.
+func (s *State) holderFunc(not core.NodeID, matches func(name string) bool) (_ core.NodeID, name, state string) {
 	for _, id := range slices.Concat(s.directory.MemberIDs(), s.directory.WorkerIDs()) {
-		if m := s.directory.Find(id); m.Row.Name == name && m.State != directory.Left && id != not {
-			return id, m.State
+		if m := s.directory.Find(id); matches(m.Row.Name) && m.State != directory.Left && id != not {
+			return id, m.Row.Name, m.State
 		}
 	}
 	admitted := s.authority.AdmittedFunc(func(c *wire.Credential) bool {
 		id := core.NodeID(c.Node)
-		return c.Name == name && id != not && (s.directory.Find(id) == nil || c.Worker != nil)
+		return matches(c.Name) && id != not && (s.directory.Find(id) == nil || c.Worker != nil)
 	})
 	if len(admitted) == 0 {
-		return 0, ""
+		return 0, "", ""
 	}
-	return core.NodeID(admitted[0].Node), directory.Down
+	return core.NodeID(admitted[0].Node), admitted[0].Name, directory.Down
 }

@@ -138,6 +138,24 @@ func TestATakenNameIsRefusedUnlessItsDeadHolderIsToBeForgotten(t *testing.T) {
 	}
 }
 
+func TestANewNameMustDifferInMoreThanCase(t *testing.T) {
+	b := trusted(t)
+	b.yes(makeToken(7, time.Hour, 0))
+	b.yes(admitting(7, 2, "WEB2"))
+	b.yes(coming(2, "WEB2"))
+	ask := func(c *wire.Command) Outcome { return Outcome{Verdict: b.WouldAdmit(c.GetAdmit(), b.now)} }
+	says(t, ask(admitting(7, 3, "web2")), "WEB2", "which is up", "choose another name")
+	b.yes(down(Crash, 2, 1))
+	says(t, ask(admitting(7, 3, "web2", replacing)), "which is down", "--replace --name WEB2")
+
+	b.yes(admitting(7, 3, "web2")) // an older leader has let it in
+	for _, c := range []*wire.Command{admitting(7, 3, "web2"), admitting(7, 4, "WEB2", replacing)} {
+		if v := ask(c).Verdict; v != nil {
+			t.Errorf("%s is refused beside its namesake: %s", c.GetAdmit().Name, v.Message)
+		}
+	}
+}
+
 func TestNobodyComesUnderTheIDOfAnother(t *testing.T) {
 	b := trusted(t)
 	b.yes(makeToken(7, time.Hour, 0))
