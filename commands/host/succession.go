@@ -13,6 +13,7 @@ import (
 	"hb/commands/call"
 	"hb/commands/render"
 	"hb/core"
+	"hb/core/config"
 	"hb/core/consensus/ledger"
 	"hb/core/consensus/recovery"
 	"hb/core/enroll"
@@ -73,6 +74,5 @@ func ownName(c *call.Call, s *ledger.State, node core.NodeID) string {
 	if err != nil || host == "" {
 		return "restored"
 	}
-	name, _, _ := strings.Cut(host, ".")
-	return name
+	return config.ShortHost(host)
 }

@@ -3,7 +3,6 @@ package tasks
 import (
 	"fmt"
 	"os"
-	"strings"
 
 	"github.com/urfave/cli/v2"
 
@@ -11,6 +10,7 @@ import (
 	"hb/commands/tasks/schedule"
 	"hb/core"
 	"hb/core/api"
+	"hb/core/config"
 	"hb/core/text/hostlist"
 )
 
@@ -83,7 +83,7 @@ func placeImport(c *call.Call, o *schedule.ImportOptions) error {
 	if err != nil {
 		return core.Faultf(core.CodeIO, "cannot read this machine's host name: %v", err)
 	}
-	o.Origin, _, _ = strings.Cut(host, ".") // as a node is named by default
+	o.Origin = config.ShortHost(host) // as a node is named by default
 	return nil
 }
 

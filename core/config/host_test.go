@@ -8,7 +8,7 @@ import (
 )
 
 func TestAHostWhoseNameIsNoneForANodeIsToldOfTheFlag(t *testing.T) {
-	for host, want := range map[string]string{"web1": "web1", "web1.example.com": "web1", "DB_2": "DB_2"} {
+	for host, want := range map[string]string{"web1": "web1", "web1.example.com": "web1", "DB_2": "DB_2", "10.9.0.5": "10.9.0.5", "10.example.com": "10"} {
 		if got, f := nameOfHost(host); f != nil || got != want {
 			t.Errorf("%s: %q, %v", host, got, f)
 		}
