@@ -14,6 +14,9 @@ import (
 // FindHost returns the addresses of a host, at least one or an error. What DNS and /etc/hosts do
 // not know is left to getent(1), which also asks mDNS and LDAP.
 func FindHost(ctx context.Context, host string) ([]netip.Addr, error) {
+	if addr, err := netip.ParseAddr(host); err == nil { // the resolver would drop its zone
+		return []netip.Addr{addr.Unmap()}, nil
+	}
 	found, err := net.DefaultResolver.LookupNetIP(ctx, "ip", host)
 	if err != nil {
 		ctx, cancel := context.WithTimeout(ctx, 3*time.Second) // other seeds wait meanwhile

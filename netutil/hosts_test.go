@@ -19,3 +19,17 @@ func TestFindHostFallsBackToGetent(t *testing.T) {
 		t.Errorf("got %v, %v", found, err)
 	}
 }
+
+func TestFindHostKeepsTheZoneOfAnAddress(t *testing.T) {
+	found, err := FindHost(t.Context(), "fe80::1%eth0")
+	if want := "[fe80::1%eth0]"; err != nil || fmt.Sprint(found) != want {
+		t.Errorf("got %v, %v; want %s", found, err, want)
+	}
+}
+
+func TestAnAdvertisedAddressMayStandInBrackets(t *testing.T) {
+	at, err := ExpandAddr([]string{"[fd00::1]"})
+	if want := "[fd00::1]:0"; err != nil || at.String() != want {
+		t.Errorf("got %v, %v; want %s", at, err, want)
+	}
+}

@@ -9,6 +9,8 @@ import (
 	"text/template"
 
 	sockaddr "github.com/hashicorp/go-sockaddr"
+
+	"hb/core/text/hostlist"
 )
 
 // Interface is a network interface that was chosen.
@@ -52,10 +54,8 @@ func ExpandAddr(texts []string) (at netip.AddrPort, err error) {
 	if err != nil {
 		return at, err
 	}
-	if ip, err := netip.ParseAddr(text); err == nil {
-		return netip.AddrPortFrom(ip, 0), nil
-	}
-	if at, err = netip.ParseAddrPort(text); err != nil {
+	at, ok := hostlist.ParseAddress(text)
+	if !ok {
 		return at, fmt.Errorf("%s gives %q: expected IP or IP:PORT", texts[0], text)
 	}
 	return at, nil

@@ -25,6 +25,7 @@ import (
 	"hb/core/consensus/ledger"
 	"hb/core/consensus/ledger/directory"
 	"hb/core/enroll"
+	"hb/core/text/hostlist"
 	"hb/core/text/shellwords"
 	"hb/core/wire"
 	"hb/netutil/proxy"
@@ -349,11 +350,10 @@ const dialGrace = 200 * time.Millisecond
 
 // HostPort parses HOST[:PORT], and adds the default port.
 func HostPort(word string) (string, error) {
-	host, port, err := net.SplitHostPort(word)
-	if err != nil && word != "" && (net.ParseIP(word) != nil || !strings.Contains(word, ":")) {
-		host, port = word, strconv.Itoa(config.Port)
-	}
-	if n, bad := strconv.ParseUint(port, 10, 16); bad != nil || n == 0 || host == "" {
+	host, port := config.SplitHost(word)
+	_, isAddress := hostlist.ParseAddress(host)
+	malformed := host == "" || host == word && !isAddress && strings.Contains(word, ":")
+	if n, bad := strconv.ParseUint(port, 10, 16); bad != nil || n == 0 || malformed {
 		return "", call.Usagef("%s: must be HOST:PORT", word)
 	}
 	if problem := config.CheckHost(host); problem != "" {

@@ -22,3 +22,16 @@ func TestOfSeveralMembersTheFirstThatListensIsAskedFirst(t *testing.T) {
 		t.Errorf("where nobody listens: %v, %v", got, some)
 	}
 }
+
+func TestAMemberMayBeNamedInEachFormOfAnAddress(t *testing.T) {
+	for word, want := range map[string]string{
+		"web1": "web1:7117", "web1:70": "web1:70", "10.0.0.1": "10.0.0.1:7117",
+		"fd00::1": "[fd00::1]:7117", "[fd00::1]": "[fd00::1]:7117", "[fd00::1]:70": "[fd00::1]:70",
+		"fe80::1%eth0": "[fe80::1%eth0]:7117", "[fe80::1%eth0]": "[fe80::1%eth0]:7117", "[fe80::1%eth0]:70": "[fe80::1%eth0]:70",
+		"": "", ":70": "", "[fd00::1": "", "[fd00::1]:": "", "[fd00::1]:0": "", "[::]": "", "[web1]": "", "a:b:c": "",
+	} {
+		if got, err := HostPort(word); got != want || (err != nil) != (want == "") {
+			t.Errorf("HostPort(%q) = %q, %v; want %q", word, got, err, want)
+		}
+	}
+}

@@ -2,10 +2,27 @@ package config
 
 import (
 	"fmt"
+	"net"
 	"net/netip"
 	"slices"
+	"strconv"
 	"strings"
+
+	"hb/core/text/hostlist"
 )
+
+// SplitHost splits HOST[:PORT], and supplies the default port. An IPv6 address may stand in brackets
+// without a port, too. It checks neither part, and returns a word of another form as the host.
+func SplitHost(word string) (host, port string) {
+	if at, ok := hostlist.ParseAddress(word); ok && at.Port() == 0 {
+		return at.Addr().String(), strconv.Itoa(Port)
+	}
+	host, port, err := net.SplitHostPort(word)
+	if err != nil {
+		return word, strconv.Itoa(Port)
+	}
+	return host, port
+}
 
 // CheckHost says why a text can be neither the IP address of one machine nor a host name;
 // empty if it can.

@@ -13,6 +13,7 @@ import (
 	"unicode"
 
 	"hb/core"
+	"hb/core/text/hostlist"
 )
 
 // longestSocket is what fits sun_path of sockaddr_un with its final zero.
@@ -132,18 +133,14 @@ func checkAdvertise(s string) string {
 	if isTemplate(s) {
 		return ""
 	}
-	addr, err := netip.ParseAddr(s)
-	if err != nil {
-		at, err := netip.ParseAddrPort(s)
-		if err != nil {
-			return fmt.Sprintf("%q is not an address", s)
-		}
-		if at.Port() == 0 {
+	at, ok := hostlist.ParseAddress(s)
+	if !ok {
+		if _, err := netip.ParseAddrPort(s); err == nil {
 			return fmt.Sprintf("%q has port 0", s)
 		}
-		addr = at.Addr()
+		return fmt.Sprintf("%q is not an address", s)
 	}
-	if !oneMachine(addr) {
+	if !oneMachine(at.Addr()) {
 		return fmt.Sprintf("%q is not the address of one machine", s)
 	}
 	return ""

@@ -64,9 +64,7 @@ func (s *Seeds) resolveForProxy(ctx context.Context) (addrs []netip.AddrPort, fa
 	defer cancel()
 	names := map[netip.AddrPort]string{}
 	for _, host := range hosts {
-		if _, _, err := net.SplitHostPort(host); err != nil {
-			host = net.JoinHostPort(host, strconv.Itoa(config.Port))
-		}
+		host = net.JoinHostPort(config.SplitHost(host))
 		found := lookUp(ctx, host)
 		if len(found) == 0 && s.proxy.Serves(host) {
 			found = append(found, proxy.Alias(host))
@@ -110,10 +108,7 @@ func (s *Seeds) All() []string {
 
 // lookUp resolves HOST:PORT, or HOST alone with hb's port.
 func lookUp(ctx context.Context, seed string) []netip.AddrPort {
-	host, service, err := net.SplitHostPort(seed)
-	if err != nil {
-		host, service = seed, strconv.Itoa(config.Port)
-	}
+	host, service := config.SplitHost(seed)
 	port, err := strconv.ParseUint(service, 10, 16)
 	if err != nil || port == 0 {
 		return nil

@@ -36,3 +36,16 @@ func TestAnAddressMayHaveBracketsAZoneAndAPort(t *testing.T) {
 		}
 	}
 }
+
+func TestAnAddressInBracketsIsOneName(t *testing.T) {
+	for _, word := range []string{"[fd00::1]", "[2001:db8::1]:7117"} {
+		words, err := Expand(word)
+		if err != nil {
+			t.Fatal(err)
+		}
+		got, err := Select(words, []Machine{{ID: "1", Name: "d"}}, func(word string) ([]string, error) { return []string{word}, nil })
+		if err != nil || len(got) != 1 || got[0] != word {
+			t.Errorf("%s selects %v, %v; want it to be looked up as it is", word, got, err)
+		}
+	}
+}

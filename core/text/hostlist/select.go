@@ -22,8 +22,12 @@ type NoMatchError struct{ Pattern string }
 // Error names the pattern.
 func (e NoMatchError) Error() string { return fmt.Sprintf("no member's name matches %.80q", e.Pattern) }
 
-// IsPattern reports whether a word is a pattern for names.
-func IsPattern(word string) bool { return strings.ContainsAny(word, "*?[") }
+// IsPattern reports whether a word is a pattern for names. An address like [fd00::1] is none,
+// or it would select the machines d and f.
+func IsPattern(word string) bool {
+	_, isAddress := ParseAddress(word)
+	return !isAddress && strings.ContainsAny(word, "*?[")
+}
 
 // isCharacterSet reports whether the text between brackets is a set like a-c or !1, and not numbers.
 func isCharacterSet(text string) bool {

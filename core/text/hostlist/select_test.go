@@ -9,7 +9,7 @@ func FuzzAnExcludedMachineIsNeverSelected(f *testing.F) {
 	for _, list := range []string{"web*", "web[1-2],db", "!db", "[a-x]*,web1", "web?\ndb"} {
 		f.Add(list)
 	}
-	machines := []Machine{{"web1", "web1"}, {"web2", "web2"}, {"db", "db"}}
+	machines := []Machine{{ID: "web1", Name: "web1"}, {ID: "web2", Name: "web2"}, {ID: "db", Name: "db"}}
 	f.Fuzz(func(t *testing.T, list string) {
 		words, err := Expand("!web1," + list)
 		if err != nil {
