@@ -90,6 +90,9 @@ func Gather(ctx context.Context, p Plan) *judge.Facts {
 		g.facts.Doors = g.tryConnections(ctx, g.doors())
 		return g.facts
 	}
+	if g.own == nil && !g.nodeHere() {
+		DefaultToIPv6(g.Config) // the machine has yet to join
+	}
 	g.lookAtPorts()
 	if g.lookAtAddress(); g.facts.OnLoopback() {
 		g.Config.Discover.Beacons = false // as for the node itself

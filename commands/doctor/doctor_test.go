@@ -184,6 +184,19 @@ func TestACallByUDPIsAnsweredSilentOrRefused(t *testing.T) {
 	}
 }
 
+func TestNoCallByUDPGoesToAnIPv6AddressThatWouldIgnoreIt(t *testing.T) {
+	deaf, err := net.ListenUDP("udp6", &net.UDPAddr{IP: net.IPv6loopback})
+	if err != nil {
+		t.Skipf("no IPv6: %v", err)
+	}
+	defer deaf.Close()
+	g := &gathering{Plan: Plan{Config: config.New()}}
+	g.Config.Discover.Port = deaf.LocalAddr().(*net.UDPAddr).Port
+	if got := g.callAt(t.Context(), "[::1]:7117"); got != "" {
+		t.Errorf("got %q, want no finding", got)
+	}
+}
+
 func TestNothingIsBroadcastBesideANodeOnLoopback(t *testing.T) {
 	socket := filepath.Join(t.TempDir(), "s")
 	l, err := net.Listen("unix", socket)

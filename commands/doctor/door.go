@@ -155,7 +155,12 @@ func (g *gathering) callAt(ctx context.Context, addr string) string {
 	if err != nil || len(found) == 0 {
 		return "" // that is told of the name
 	}
-	to, from := netip.AddrPortFrom(found[0], uint16(g.Config.Discover.Port)), netip.IPv6Unspecified()
+	// Over IPv6, that port hears only link-local senders, so silence at another address proves nothing.
+	i := slices.IndexFunc(found, func(a netip.Addr) bool { return a.Is4() || a.IsLinkLocalUnicast() })
+	if i < 0 {
+		return ""
+	}
+	to, from := netip.AddrPortFrom(found[i], uint16(g.Config.Discover.Port)), netip.IPv6Unspecified()
 	if to.Addr().Is4() {
 		from = netip.IPv4Unspecified()
 	}

@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"io/fs"
 	"net"
 	"net/netip"
@@ -49,6 +50,23 @@ func (g *gathering) lookAtLinks() {
 	if _, err := netutil.Interfaces(g.Config.Node.Interface); err != nil {
 		g.facts.LinksFault = err.Error()
 	}
+}
+
+// DefaultToIPv6 makes a node listen on IPv6 if the machine has no other addresses, and reports whether it
+// has changed conf. It keeps a bind that is not the default. hb init and hb join call it.
+func DefaultToIPv6(conf *config.Config) bool {
+	if !slices.Equal(conf.Node.Bind, config.New().Node.Bind) {
+		return false
+	}
+	only := conf.Node.Interface
+	if _, err := address.Advertise(address.Wanted{Only: only, IPv4: true}); err == nil {
+		return false
+	}
+	if a, err := address.Advertise(address.Wanted{Only: only}); err != nil || !a.Is6() {
+		return false // it has none at all yet
+	}
+	conf.Node.Bind = []string{fmt.Sprintf("[::]:%d", config.Port)}
+	return true
 }
 
 // lookAtPorts tries to listen where a node would; not while one runs.

@@ -24,7 +24,6 @@ import (
 	"hb/core/files/replace"
 	"hb/core/linux"
 	"hb/core/text/shellwords"
-	"hb/netutil/address"
 )
 
 // setup is the shared state of hb init and hb join, which write this machine's credentials and
@@ -85,7 +84,9 @@ flags must match its settings; otherwise hb exits 65. The credentials go into
 the data directory, and only the directory's owner can read them.
 
 Beside hb.toml, hb creates the directory hb.d for further settings, unless
---config names a file in another directory that exists already.
+--config names a file in another directory that exists already. If the machine
+has only IPv6 addresses, and an existing hb.toml has the default for bind, hb
+sets bind in hb.d/` + ipv6DropIn + `.
 
 If systemd has the unit hb.service, hb enables and starts it. If there is no
 such unit, or if you give --no-start, hb tells you on stderr how to start the
@@ -172,7 +173,7 @@ func newSetup(c *call.Call) (*setup, error) {
 	}
 	s.warnOfSecondNode()
 	s.local = newLocalNode(s.data, s.conf)
-	return s, s.defaultToIPv6()
+	return s, nil
 }
 
 // editHint says how to put into force the flags that differ from hb.toml.
@@ -188,21 +189,35 @@ func (s *setup) editHint(changes []config.Change) string {
 	return fmt.Sprintf("in that file, set %s, and repeat this command; if the node already runs, also %s", strings.Join(settings, " and "), apply)
 }
 
-// defaultToIPv6 makes the node listen on IPv6 if the machine has no other addresses and none is
-// configured.
-func (s *setup) defaultToIPv6() error {
-	if s.there || !slices.Equal(s.conf.Node.Bind, config.New().Node.Bind) {
+// ipv6DropIn is the file in hb.d that sets node.bind on a machine with only IPv6 addresses.
+const ipv6DropIn = "00-ipv6.toml"
+
+// adaptToIPv6 applies doctor.DefaultToIPv6. hb does not edit an hb.toml that exists, so the setting then goes
+// into hb.d. The node cannot decide this itself: at its start, an IPv4 address may only be late.
+func (s *setup) adaptToIPv6() error {
+	if !doctor.DefaultToIPv6(s.conf) {
 		return nil
-	}
-	only := s.conf.Node.Interface
-	if _, err := address.Advertise(address.Wanted{Only: only, IPv4: true}); err == nil {
-		return nil
-	}
-	if a, err := address.Advertise(address.Wanted{Only: only}); err != nil || !a.Is6() {
-		return nil // it has none at all yet
 	}
 	s.notef("this machine has IPv6 addresses only, so its node listens on [::]")
-	return s.conf.Set("node.bind", fmt.Sprintf("[::]:%d", config.Port))
+	if !s.there {
+		return nil
+	}
+	setting := s.conf.Setting("node.bind")
+	if s.ownsDir() {
+		createDropInDir(s.path)
+	}
+	path := filepath.Join(config.DropInDir(s.path), ipv6DropIn)
+	if err := replaceConfig(path, fmt.Sprintf("# This machine has IPv6 addresses only. This file overrides bind in hb.toml.\n[node]\nbind = [%q]\n", s.conf.Node.Bind[0])); err != nil {
+		return core.Faultf(core.CodeConfig, "with %s, the node would listen only on IPv4, and hb cannot add a setting to %s: %v", s.path, filepath.Dir(path), linux.Errno(err)).
+			WithHint("in that file, set %s, and repeat this command", setting)
+	}
+	s.notef("wrote %s", path)
+	return nil
+}
+
+// ownsDir reports whether the directory of hb.toml is hb's own, and not one that may have other uses.
+func (s *setup) ownsDir() bool {
+	return s.newDir || s.path == config.DefaultPath(os.Getuid(), os.Getenv)
 }
 
 // configText returns hb.toml as hb writes it: without what hb.d sets.
@@ -214,10 +229,13 @@ func (s *setup) configText() string {
 // writeConfig writes hb.toml, unless there is one. It also creates hb.d, but not in a directory
 // that the user has chosen and that may have other uses.
 func (s *setup) writeConfig() error {
+	if err := s.adaptToIPv6(); err != nil {
+		return err
+	}
 	if err := s.writeConfigFile(); err != nil {
 		return err
 	}
-	if s.newDir || s.path == config.DefaultPath(os.Getuid(), os.Getenv) {
+	if s.ownsDir() {
 		createDropInDir(s.path)
 	}
 	return nil

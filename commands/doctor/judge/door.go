@@ -23,6 +23,9 @@ func (f *Facts) lan() (found []Finding) {
 	if l == nil || f.OnLoopback() {
 		return nil
 	}
+	if l.Fault != "" && !f.hasIPv4() && (len(f.Doors) > 0 || f.Node != nil) {
+		return nil // IPv6 has no broadcast, and this machine needs none
+	}
 	if l.Fault != "" {
 		return []Finding{warn("beacons", "no members can be looked for on the local network: %s", l.Fault).
 			mend("name a member (cluster.seeds in hb.toml, or hb join TOKEN HOST:PORT); finding one takes an interface with IPv4 and broadcast")}

@@ -129,7 +129,7 @@ func (f *Facts) advertise() []Finding {
 		return []Finding{warn("advertise-elsewhere", "others are told to use %v, which is not an address of this machine", a.Advertised).
 			because("that is right only behind NAT, which must forward UDP and TCP to this machine").
 			mend("otherwise change node.advertise in hb.toml; ip addr lists this machine's addresses")}
-	case a.Peer != "" && a.Route.IsValid() && !a.Route.IsLoopback() && a.Route.Is4() == a.Advertised.Addr().Is4() && a.Route != a.Advertised.Addr() && a.Here:
+	case a.Peer != "" && a.Route.IsValid() && !a.Route.IsLoopback() && a.Route.Zone() == "" && a.Route.Is4() == a.Advertised.Addr().Is4() && a.Route != a.Advertised.Addr() && a.Here:
 		return []Finding{warn("advertise-interface", "others are told to use %v, but the route to %s begins at %v", a.Advertised.Addr(), f.called(a.Peer), a.Route).
 			because("members send their answers to the address that they are told").
 			mend(fmt.Sprintf("if they reach this machine only at %v: --advertise %v, or node.advertise = [%q] in hb.toml", a.Route, a.Route, a.Route))}
@@ -140,7 +140,12 @@ func (f *Facts) advertise() []Finding {
 // lacksIPv4 reports whether somebody is at an IPv4 address, and this machine has none.
 func (f *Facts) lacksIPv4(peer string) bool {
 	at, err := netip.ParseAddrPort(peer)
-	return err == nil && at.Addr().Is4() && !slices.ContainsFunc(f.Links, func(l Link) bool {
+	return err == nil && at.Addr().Is4() && !f.hasIPv4()
+}
+
+// hasIPv4 reports whether this machine has an IPv4 address other than loopback.
+func (f *Facts) hasIPv4() bool {
+	return slices.ContainsFunc(f.Links, func(l Link) bool {
 		return !l.Loopback && slices.ContainsFunc(l.Addrs, func(p netip.Prefix) bool { return p.Addr().Is4() })
 	})
 }
