@@ -9,8 +9,6 @@ import (
 	"text/template"
 
 	sockaddr "github.com/hashicorp/go-sockaddr"
-
-	"hb/core/text/hostlist"
 )
 
 // Interface is a network interface that was chosen.
@@ -54,8 +52,14 @@ func ExpandAddr(texts []string) (at netip.AddrPort, err error) {
 	if err != nil {
 		return at, err
 	}
-	at, ok := hostlist.ParseAddress(text)
-	if !ok {
+	if ip, err := netip.ParseAddr(text); err == nil {
+		return netip.AddrPortFrom(ip, 0), nil
+	}
+	withPort := text
+	if strings.HasSuffix(text, "]") { // an IPv6 address in brackets
+		withPort += ":0"
+	}
+	if at, err = netip.ParseAddrPort(withPort); err != nil {
 		return at, fmt.Errorf("%s gives %q: expected IP or IP:PORT", texts[0], text)
 	}
 	return at, nil

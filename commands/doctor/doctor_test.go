@@ -187,7 +187,7 @@ func TestACallByUDPIsAnsweredSilentOrRefused(t *testing.T) {
 func TestNoCallByUDPGoesToAnIPv6AddressThatWouldIgnoreIt(t *testing.T) {
 	deaf, err := net.ListenUDP("udp6", &net.UDPAddr{IP: net.IPv6loopback})
 	if err != nil {
-		t.Skipf("no IPv6: %v", err)
+		t.Skipf("SKIPPED: this machine has no IPv6 (%v), so calls to an IPv6 address are NOT tested", err)
 	}
 	defer deaf.Close()
 	g := &gathering{Plan: Plan{Config: config.New()}}

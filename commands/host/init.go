@@ -1,6 +1,7 @@
 package host
 
 import (
+	"cmp"
 	"crypto/rand"
 	"fmt"
 	"time"
@@ -62,11 +63,12 @@ func runInit(c *call.Call) error {
 	if err := s.writeConfig(); err != nil {
 		return err
 	}
+	id := founded.Credentials.Identity // its name stays, even if the host now has another
 	what := "created"
 	if founded.Before {
 		what = "member of"
 	}
-	s.notef("%s the cluster %s (%v); this machine is %s (%v)", what, s.conf.Cluster.Name, founded.Credentials.Identity.Cluster, s.name, founded.Credentials.Identity.Node)
+	s.notef("%s the cluster %s (%v); this machine is %s (%v)", what, s.conf.Cluster.Name, id.Cluster, cmp.Or(s.conf.Node.Name, id.Name), id.Node)
 	if time.Now().After(founded.Token.Expiry) {
 		s.notef("the first token has expired; hb token create makes another")
 	} else if founded.Before {

@@ -38,7 +38,8 @@ func TestAFailedWriteStaysAFaultAlthoughReadsWork(t *testing.T) {
 	put(db, "key", "value")
 	failed := db.Flush()
 	_, err := db.Get("b", []byte("key"))
-	if must(t, err); failed == nil || db.Fault() != failed {
+	must(t, err)
+	if failed == nil || db.Fault() != failed {
 		t.Errorf("got the fault %v, want that of the flush: %v", db.Fault(), failed)
 	}
 	must(t, os.Mkdir(dir, 0o700))

@@ -11,7 +11,6 @@ import (
 	"maps"
 	"os"
 	"runtime/debug"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -96,12 +95,7 @@ func explainOpen(path string, err error) error {
 	case bare:
 		return fmt.Errorf("cannot lock %s or map it into memory: %w; the data directory needs a file system with flock(2) and mmap(2)", path, err)
 	}
-	return withPath(path, err)
-}
-
-// withPath makes sure that an error names the file.
-func withPath(path string, err error) error {
-	if err == nil || strings.Contains(err.Error(), path) {
+	if _, named := errors.AsType[*fs.PathError](err); named {
 		return err
 	}
 	return fmt.Errorf("%s: %w", path, err)
@@ -116,7 +110,6 @@ func (f *file) use(within scope, write bool, do func(*bolt.Tx) error) error {
 	if errors.Is(err, errClosed) {
 		return err
 	}
-	err = withPath(f.path, err)
 	switch {
 	case write:
 		f.writeFault.Store(&err)
@@ -136,7 +129,8 @@ func (f *file) useLocked(within scope, write bool, do func(*bolt.Tx) error) erro
 			if db := f.bolt; db != nil && errors.Is(err, errDamaged) {
 				f.bolt, f.verified = nil, nothing
 				go func() { _ = db.Close() }() // may wait forever; see mu
-			} else if err != nil {
+			} else if db != nil && err != nil {
+				err = fmt.Errorf("%s: %w", f.path, err)
 				_ = f.unmap() // bbolt is of no more use if it could not extend its mapping
 			}
 		}

@@ -8,6 +8,9 @@ import (
 	"hb/core/text/glob"
 )
 
+// longestHost is the length of the longest host name (RFC 1035).
+const longestHost = 253
+
 // UnknownHint returns the hint for a word that names none of the machines.
 func UnknownHint(word string, machines []Machine) string {
 	// clush and ansible take @NAME, and pdsh takes ^FILE.
@@ -17,6 +20,8 @@ func UnknownHint(word string, machines []Machine) string {
 		return "a # begins a comment, and the list needs a name outside of comments"
 	case hasFileMark && word != "@leader", strings.Contains(word, "/"):
 		return `hb members lists them; to take a list from a file, let the shell read it, as in --on "$(cat FILE)"`
+	case len(word) > longestHost:
+		return "hb members lists them"
 	}
 	var meant []string
 	for _, m := range machines {
