@@ -31,17 +31,16 @@ const (
 type terminalList struct {
 	width int
 	by    bool // the user has asked for the submitters
-	paged bool // the list has several pages, which must all have the same columns
 	now   time.Time
 }
 
-// table returns the table of one page of tasks.
+// table returns the table of the tasks.
 func (l terminalList) table(tasks []api.TaskRow) *render.Table {
 	idWidth := taskIDLength
 	if l.width < wideTerminal {
 		idWidth = idLength(tasks)
 	}
-	hasAge := l.width >= usualTerminal && l.width < roomyTerminal && !l.by && (idWidth < hookID || l.paged)
+	hasAge := l.width >= usualTerminal && l.width < roomyTerminal && !l.by && idWidth < hookID
 	columns := []struct {
 		title string
 		shown bool
