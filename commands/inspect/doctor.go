@@ -102,7 +102,7 @@ func doctorPlan(c *call.Call) (*doctor.Plan, error) {
 	}
 	p.Name, p.Data = p.Config.Node.Name, p.Config.Node.Data
 	if host, err := os.Hostname(); p.Name == "" && err == nil {
-		p.Name, _, _ = strings.Cut(host, ".")
+		p.Name = config.ShortHost(host)
 	}
 	switch {
 	case p.Data != "" || p.Owner != "":

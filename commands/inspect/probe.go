@@ -275,9 +275,9 @@ func namedTargets(c *call.Call, cl *client.Client, list *api.Members, complete f
 
 // isSelection reports whether a word is more than one name, ID or address like [::1]:7117.
 func isSelection(word string) bool {
-	_, notIP := netip.ParseAddr(strings.Trim(word, "[]"))
+	_, isIP := hostlist.ParseAddress(word)
 	_, _, notAddress := net.SplitHostPort(word)
-	return notIP != nil && notAddress != nil && (hostlist.IsList(word) || word == "@leader")
+	return !isIP && notAddress != nil && (hostlist.IsList(word) || word == "@leader")
 }
 
 // lookupTime limits the search for a host, whose name may be only a mistyped member's.
@@ -286,8 +286,8 @@ const lookupTime = 3 * time.Second
 // withDefaultPort adds the default port to an IP address or the name of a host. It returns other
 // words unchanged.
 func withDefaultPort(ctx context.Context, word string) string {
-	if addr, err := netip.ParseAddr(strings.Trim(word, "[]")); err == nil {
-		return netip.AddrPortFrom(addr, config.Port).String()
+	if _, isIP := hostlist.ParseAddress(word); isIP {
+		return net.JoinHostPort(config.SplitHost(word))
 	}
 	if strings.Contains(word, ":") {
 		return word
