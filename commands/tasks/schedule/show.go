@@ -63,7 +63,7 @@ func (c *Command) scheduleFacts(sc *api.Schedule) [][2]string {
 	}
 	if c.Form != "plain" {
 		for _, p := range sc.Problems {
-			add("problem", problemText(p))
+			add("problem", ProblemText(p))
 		}
 		add("delayed runs", listRuns(sc.Delayed))
 		add("no machine", listRuns(sc.Stranded))
@@ -161,8 +161,8 @@ func stateOf(sc *api.Schedule) string {
 	return strings.TrimPrefix(state, ", ")
 }
 
-// problemText describes a failure of a schedule, or returns "" for another problem.
-func problemText(p api.ScheduleProblem) string {
+// ProblemText describes a failure of a schedule, or returns "" for another problem.
+func ProblemText(p api.ScheduleProblem) string {
 	var text string
 	switch p.Kind {
 	case api.ProblemFailed:
