@@ -42,9 +42,13 @@ func (p *source) story(ctx context.Context, _ *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	locks, err := p.client.Locks(ctx)
+	if err != nil {
+		return nil, err
+	}
 	slices.SortStableFunc(all, func(a, b api.Event) int { return a.Time.Compare(b.Time) })
 	now := time.Now()
-	out := Story{Now: now, Lanes: timeline(all, now.Add(-storyLength)), Events: []EventRow{}}
+	out := Story{Now: now, Lanes: timeline(all, locks.Locks, now.Add(-storyLength)), Events: []EventRow{}}
 	brief := render.Brief(all)
 	for _, e := range slices.Backward(brief[max(0, len(brief)-storyEvents):]) {
 		row := EventRow{Event: e, Alarming: alarming(&e)}

@@ -85,7 +85,7 @@ func change(e *api.Event) (t track, state, text string) {
 	case "schedule-failed", "schedule-overdue":
 		reason, _, _ := strings.Cut(e.Detail, ", task ")
 		return track{"schedule", e.Subject, ""}, "bad", reason
-	case "schedule-recovered":
+	case "schedule-recovered", "schedule-removed":
 		return track{"schedule", e.Subject, ""}, "", ""
 	case "admin":
 		if strings.HasPrefix(e.Detail, "schedule removed") {
@@ -93,6 +93,11 @@ func change(e *api.Event) (t track, state, text string) {
 		}
 	}
 	return track{}, "", ""
+}
+
+// hasLeft reports whether an event says that its subject is no member any more.
+func hasLeft(e *api.Event) bool {
+	return e.Kind == "agreed-down" && (e.Detail == "left" || e.Detail == "forgotten")
 }
 
 // linkEnds returns the members of the link that an event is about, as "A and B".
@@ -103,8 +108,8 @@ func linkEnds(e *api.Event) string {
 }
 
 // timeline returns the lanes of the time after from. The events are sorted by time; those before
-// from tell the states at its beginning.
-func timeline(events []api.Event, from time.Time) []Lane {
+// from tell the states at its beginning. locks are the present locks.
+func timeline(events []api.Event, locks []api.LockRecord, from time.Time) []Lane {
 	spans := map[string]map[string][]*Span{} // by kind and name
 	open := map[track]*Span{}
 	add := func(t track, s *Span) {
@@ -133,6 +138,19 @@ func timeline(events []api.Event, from time.Time) []Lane {
 		if e.Kind == "agreed-up" || e.Kind == "agreed-down" {
 			end(track{"member", e.Subject, "reach"}, e.Time)
 		}
+		if hasLeft(e) { // no event will end its other states
+			for other := range open {
+				if other.kind == "member" && other.name == e.Subject {
+					end(other, e.Time)
+				}
+			}
+		}
+		// Only services cause events when they take a lock. The loss of any other lock is a moment,
+		// because the next waiter has it at once.
+		if e.Kind == "lock-lost" && open[t] == nil {
+			add(t, &Span{From: e.Time, To: &e.Time, State: state, Text: text})
+			continue
+		}
 		if t.aspect == "reach" && open[track{"member", t.name, ""}] != nil {
 			continue // the log has said why
 		}
@@ -142,6 +160,14 @@ func timeline(events []api.Event, from time.Time) []Lane {
 		if end(t, e.Time); state != "" {
 			open[t] = &Span{From: e.Time, State: state, Text: text}
 			add(t, open[t])
+		}
+	}
+	for _, l := range locks { // a waiter that is no service may have followed a service
+		t := track{kind: "lock", name: l.Name}
+		lost := open[t]
+		holder := l.Holder()
+		if holder != nil && lost != nil && lost.State == "bad" {
+			end(t, slices.MaxFunc([]time.Time{lost.From, holder.Since}, time.Time.Compare))
 		}
 	}
 	for name, held := range spans["lock"] {

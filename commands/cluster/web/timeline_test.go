@@ -10,7 +10,10 @@ import (
 )
 
 // drawn returns the timeline after the second 100 of events that are lines of second|kind|subject|detail.
-func drawn(t *testing.T, lines ...string) string {
+func drawn(t *testing.T, lines ...string) string { return drawnWith(t, nil, lines...) }
+
+// drawnWith is like drawn, for a cluster that has these locks now.
+func drawnWith(t *testing.T, locks []api.LockRecord, lines ...string) string {
 	var events []api.Event
 	for _, line := range lines {
 		words := strings.Split(line, "|")
@@ -21,7 +24,7 @@ func drawn(t *testing.T, lines ...string) string {
 		events = append(events, api.Event{Time: time.Unix(0, 0).Add(at), Kind: words[1], Subject: words[2], Detail: words[3]})
 	}
 	var b strings.Builder
-	for _, lane := range timeline(events, time.Unix(100, 0)) {
+	for _, lane := range timeline(events, locks, time.Unix(100, 0)) {
 		b.WriteString(lane.Name + ":")
 		for _, s := range lane.Spans {
 			to := ""
@@ -75,5 +78,25 @@ func TestTheHolderOfALockIsUnknownWithoutAMajority(t *testing.T) {
 	got := drawn(t, "110|lock-acquired|web|on a", "120|health|a|no-quorum", "130|health|a|isolated")
 	if want := "lock web: ok 110-120 warn 120-130 warn 130-\n"; !strings.Contains(got, want) {
 		t.Errorf("got\n%swant the lane %s", got, want)
+	}
+}
+
+func TestNoLaneStaysRedAfterItsTroubleHasEnded(t *testing.T) {
+	const lost = "|lock-lost|db|on a: the lease has expired"
+	taken := []api.LockRecord{{Name: "db", Sessions: []api.LockSession{{Held: true, Since: time.Unix(125, 0)}}}}
+	for name, c := range map[string]struct {
+		locks  []api.LockRecord
+		events []string
+		want   string
+	}{
+		"a lock that no service holds":   {nil, []string{"110" + lost, "120" + lost}, "lock db: bad 110-110 bad 120-120\n"},
+		"a service without a successor":  {nil, []string{"110|lock-acquired|db|on a", "120" + lost}, "lock db: ok 110-120 bad 120-\n"},
+		"a successor that is no service": {taken, []string{"110|lock-acquired|db|on a", "120" + lost}, "lock db: ok 110-120 bad 120-125\n"},
+		"a forgotten member":             {nil, []string{"110|member-impaired|a|is slow", "120|agreed-down|a|forgotten"}, "a: warn 110-120\n"},
+		"a removed schedule":             {nil, []string{"110|schedule-failed|s|failed", "120|schedule-removed|s|"}, "schedule s: bad 110-120\n"},
+	} {
+		if got := drawnWith(t, c.locks, c.events...); !strings.Contains(got, c.want) {
+			t.Errorf("%s: got\n%swant the lane %s", name, got, c.want)
+		}
 	}
 }
