@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"hb/commands/apptest"
+	"hb/core/text/shellwords"
 )
 
 // pictures is for people: whether the page looks well is not a thing that a test can judge.
@@ -42,9 +43,13 @@ func openPage(t *testing.T, socket string) string {
 // show opens the page of a scene, and waits until it is whole.
 func (b *browser) show(s *scene) {
 	b.t.Helper()
+	jobs := min(s.tasks, 4)
+	if s.name != "" { // the newest task has a command of its own
+		jobs++
+	}
 	b.open(openPage(b.t, serveScene(b.t, s)))
 	b.until(fmt.Sprintf(`document.querySelectorAll("#members li").length === %d && document.querySelectorAll("#tasks li").length === %d && document.querySelector("#trips").textContent && document.querySelector("#lanes .lane")`,
-		s.members, min(s.tasks, 4))) // the tasks are of four jobs
+		s.members, jobs))
 }
 
 // keep writes a picture, if somebody wants to look.
@@ -76,11 +81,33 @@ func TestThePageFitsEveryScreenWhateverThereIs(t *testing.T) {
 			if top := b.eval(`Math.max(...["#timeline", "#events", "#schedules"].map((at) => document.querySelector(at).getBoundingClientRect().top))`); width == 1280 && top.(float64) > 600 {
 				t.Errorf("%s: the timeline, events or schedules begin only at %v", c.name, top)
 			}
+			if top := b.eval(`document.querySelector("#figures").getBoundingClientRect().top`); width == 1280 && top.(float64) > 600 {
+				t.Errorf("%s: the load begins only at %v", c.name, top)
+			}
 			b.keep(c.name, width)
 		}
 	}
 	if worst := b.eval(`document.querySelector("#wrong .what").textContent`); worst != "no leader: 3 of 5 voters are dead: web2, web3, web4" {
 		t.Errorf("first it says %q", worst)
+	}
+	b.complaints()
+}
+
+func TestLargeTextOverlapsNothing(t *testing.T) {
+	const spilling = `[...document.querySelectorAll(".rows li > *, .rows li > a > *")]
+		.filter((e) => e.clientWidth && e.scrollWidth > e.clientWidth + 1 && getComputedStyle(e).overflowX === "visible")
+		.map((e) => e.textContent).join()`
+	b := startBrowser(t)
+	b.show(&scene{members: 3, tasks: 40})
+	b.sees("#schedules", `/succeeded/`)
+	b.eval(`document.documentElement.style.fontSize = "24px"`)
+	for _, width := range []int{600, 1280} {
+		b.size(width, false)
+		b.eval(`document.querySelector("#schedules").scrollIntoView(); new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done)))`)
+		if got := b.eval(spilling); got != "" {
+			t.Errorf("in a window of %d, these are wider than their columns: %v", width, got)
+		}
+		b.keep("large", width)
 	}
 	b.complaints()
 }
@@ -111,11 +138,13 @@ func TestThePageShowsNamesAsTheyAreAndIsUsedByKeyboard(t *testing.T) {
 	name := "<img src=x onerror=alert(1)>\u202e"
 	b.show(&scene{members: 3, worker: true, tasks: 12, name: name})
 	b.eval(`document.querySelectorAll("#tasks .choice button")[1].click()`)
+	b.until(`document.querySelector("#more-tasks")`)
+	b.eval(`document.querySelector("#more-tasks").click()`)
 	b.until(`document.querySelectorAll("#tasks li").length === 12`)
 	shown := strings.ReplaceAll(name, "\u202e", `\u202e`)
-	for _, at := range []string{"#members bdi", "#tasks .rows .command"} {
-		if got := b.eval(`document.querySelector("` + at + `").textContent`); got != shown && got != "python3: '"+shown+"'" {
-			t.Errorf("%s shows %q", at, got)
+	for at, want := range map[string]string{"#members bdi": shown, "#tasks .rows .command": "python3: " + shellwords.Quote(name)} {
+		if got := b.eval(`document.querySelector("` + at + `").textContent`); got != want {
+			t.Errorf("%s shows %q, want %q", at, got, want)
 		}
 	}
 	if n := b.eval(`document.images.length`); n != 0.0 {

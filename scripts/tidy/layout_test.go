@@ -113,7 +113,7 @@ func allowedSideways() []sideways {
 		{"commands/locks/holdd", "commands/console", "it asks for the terminal"},
 		{"commands/tasks/taskopt", output + " commands/call commands/tasks/follow", "it reads flags, also those of waiting"},
 		{"commands/tasks/schedule", output + " commands/cmdline commands/tasks/follow commands/tasks/taskopt", "its files have the flags of tasks"},
-		{"commands/cluster/web", "commands/tasks/taskopt", "it shows the options of a schedule as hb schedule show does"},
+		{"commands/cluster/web", "commands/tasks/schedule commands/tasks/taskopt", "it shows the problems and options of a schedule as hb schedule show does"},
 		{"commands/doctor/probe", output + " commands/doctor", "it samples members as hb doctor does"},
 		{"commands/entry", "commands", "it starts them on Linux"},
 		{"commands/guide", "man commands/render", "it has the pages, and fills their paragraphs"},

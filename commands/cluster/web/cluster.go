@@ -17,16 +17,17 @@ import (
 
 // source answers the requests of the page.
 type source struct {
-	client *client.Client
+	client  *client.Client
+	timeout time.Duration // of each request
 }
 
 // New returns the site that shows the cluster of cl. timeout limits each request to the node.
 func New(cl *client.Client, timeout time.Duration) *Site {
-	p := &source{client: cl}
-	site := &Site{Answers: map[string]Answer{}, Streams: map[string]http.HandlerFunc{"output": p.output}}
+	p := &source{client: cl.WithoutReconnect(), timeout: timeout} // the page asks again, and says so meanwhile
+	site := &Site{timeout: timeout, Answers: map[string]Answer{}, Streams: map[string]http.HandlerFunc{"output": p.output}}
 	for name, answer := range map[string]func(context.Context, *http.Request) (any, error){
 		"look": p.look, "load": p.load, "mesh": p.mesh, "tasks": p.tasks, "task": p.task, "work": p.work, "story": p.story,
-		"schedule": p.schedule, "lists": p.lists,
+		"schedule": p.schedule, "lists": p.lists, "member-tasks": p.memberTasks,
 	} {
 		site.Answers[name] = func(r *http.Request) (any, error) {
 			ctx, cancel := context.WithTimeout(r.Context(), timeout)

@@ -1,6 +1,7 @@
 // Package web serves the page of hb web to one browser, or to a reverse proxy (shared.go). The
 // page (page/, embedded whole) asks for data by name, and cluster.go, work.go, task.go,
-// schedule.go and output.go get it from the node.
+// schedule.go, member.go, story.go and output.go get it from the node. None of them waits for a
+// node that is away: page/feed.js repeats every request, and page/dom.js changes only what differs.
 //
 // Anything on this machine, and any page that its user has open, can reach a port on
 // loopback. So a request on that port gets an answer only

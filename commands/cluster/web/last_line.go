@@ -29,10 +29,9 @@ func (p *source) addLastLines(ctx context.Context, rows []scheduleRow) {
 	defer cancel()
 	left := maxLastLines
 	for i, row := range rows {
-		failed := row.Failing && row.Ended != nil && row.Ended.Status != api.Succeeded
-		if failed && left > 0 {
+		if row.Blamed != "" && left > 0 {
 			left--
-			rows[i].LastLine = p.lastLineOf(ctx, row.Ended.Task)
+			rows[i].LastLine = p.lastLineOf(ctx, row.Blamed)
 		}
 	}
 }

@@ -3,11 +3,13 @@ package web
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"net/http"
 	"sync"
 	"time"
 
 	"hb/core/api"
+	"hb/core/client"
 )
 
 const (
@@ -17,62 +19,91 @@ const (
 	outputInterval     = 200 * time.Millisecond
 	slowOutputInterval = 2 * time.Second
 	maxOutput          = 256 << 10
+	// heartbeatInterval is how often the page gets an empty line while a task prints nothing. By that
+	// it tells a quiet task from a dead connection.
+	heartbeatInterval = 3 * time.Second
 )
 
-// OutputLine is one line of the stream of a task's output. The last has Ended set.
+// OutputLine is one line of the stream of a task's output. The last has Ended set. A stream that
+// stops before that line was interrupted, and the page asks for it again.
 type OutputLine struct {
 	Pieces  []api.Output `json:"pieces"`
 	Skipped int          `json:"skipped"` // bytes right before them that were too many
 	Ended   bool         `json:"ended"`
 	Fault   string       `json:"fault"`
+	// Task is the record at the end, whose result has the last of the output.
+	Task *api.Task `json:"task,omitempty"`
 }
 
 // output streams what the task ?id= prints, until it ends.
 func (p *source) output(w http.ResponseWriter, r *http.Request) {
-	ctx, _, err := p.readOrStale(r.Context(), func(ctx context.Context) error {
-		_, err := p.client.TaskWithElements(ctx, r.FormValue("id"), 0, "")
-		return err
-	})
+	id := r.FormValue("id")
+	ctx, err := p.outputContext(r.Context(), id)
 	if err != nil {
 		Refuse(w, err)
 		return
 	}
 	var kept outputBuffer
+	var task *api.Task
 	done := make(chan error, 1)
 	go func() {
-		_, err := p.client.Output(ctx, r.FormValue("id"), true, kept.add)
+		var err error
+		task, err = p.client.Output(ctx, id, true, kept.add)
 		done <- err
 	}()
 	w.Header().Set("Content-Type", "application/jsonl")
-	out, flush := json.NewEncoder(w), http.NewResponseController(w)
 	tick := time.NewTicker(outputInterval)
 	defer tick.Stop()
+	var sent time.Time
 	for {
-		var err error
-		ended := false
 		select {
-		case err = <-done:
-			ended = true
+		case err := <-done:
+			line := kept.take()
+			line.Task = task
+			line.Ended = !client.IsTemporary(err) && !errors.Is(err, client.ErrTimeout)
+			if line.Ended && err != nil {
+				line.Fault = err.Error()
+			}
+			_ = sendLine(w, line) // nothing follows
+			return
 		case <-tick.C:
 		}
 		line := kept.take()
-		if line.Ended = ended; err != nil {
-			line.Fault = err.Error()
-		}
-		if len(line.Pieces) > 0 || ended {
-			if out.Encode(line) != nil || flush.Flush() != nil {
+		if len(line.Pieces) > 0 || time.Since(sent) >= heartbeatInterval {
+			if sendLine(w, line) != nil {
 				return // the browser has gone
 			}
+			sent = time.Now()
 		}
 		if line.Skipped > 0 {
 			tick.Reset(slowOutputInterval)
 		} else {
 			tick.Reset(outputInterval)
 		}
-		if ended {
-			return
-		}
 	}
+}
+
+// outputContext returns the context in which to follow the output of a task, or an error if the node
+// does not show that task in time.
+func (p *source) outputContext(ctx context.Context, id string) (context.Context, error) {
+	limited, cancel := context.WithTimeout(ctx, p.timeout)
+	defer cancel()
+	_, stale, err := p.readOrStale(limited, func(ctx context.Context) error {
+		_, err := p.client.TaskWithElements(ctx, id, 0, "")
+		return err
+	})
+	if stale {
+		ctx = client.WithStale(ctx)
+	}
+	return ctx, err
+}
+
+func sendLine(w http.ResponseWriter, line OutputLine) error {
+	err := json.NewEncoder(w).Encode(line)
+	if err != nil {
+		return err
+	}
+	return http.NewResponseController(w).Flush()
 }
 
 // outputBuffer holds the last maxOutput bytes that a task has printed.
@@ -91,7 +122,9 @@ func (r *outputBuffer) add(piece *api.Output) error {
 	for excess := r.bytes - maxOutput; excess > 0; excess = r.bytes - maxOutput {
 		first := &r.pieces[0]
 		dropped := min(excess, len(first.Data))
-		if first.Data = first.Data[dropped:]; len(first.Data) == 0 {
+		first.Data = first.Data[dropped:]
+		first.Offset += uint64(dropped)
+		if len(first.Data) == 0 {
 			r.pieces = r.pieces[1:]
 		}
 		r.bytes, r.skipped = r.bytes-dropped, r.skipped+dropped

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"hb/commands/render"
 	"hb/commands/tasks/taskopt"
 	"hb/core"
 	"hb/core/api"
@@ -21,8 +20,11 @@ const runsShown = 100
 // ScheduleView is a schedule on its own page.
 type ScheduleView struct {
 	*api.Schedule
+	scheduleState
 	Command string      `json:"command"`
 	Options [][2]string `json:"options"` // of its task, as hb schedule show names them
+	// Troubles are its problems in words.
+	Troubles []string `json:"troubles"`
 	// Runs, newest first, replaces the schedule's own list. It also has older and open runs.
 	Runs   []api.ScheduleRun `json:"runs"`
 	Advice []Advice          `json:"advice"`
@@ -55,12 +57,14 @@ func (p *source) schedule(ctx context.Context, r *http.Request) (any, error) {
 		}
 	}
 	return ScheduleView{
-		Schedule: sc,
-		Command:  render.Command(sc.Spec.Name, sc.Spec.Argv, sc.Spec.Args),
-		Options:  taskopt.ScheduleFacts(&sc.Spec, false, duration),
-		Runs:     runs,
-		Stale:    stale,
-		Advice:   scheduleAdvice(sc),
+		Schedule:      sc,
+		scheduleState: stateOf(sc),
+		Troubles:      troublesOf(sc),
+		Command:       commandLine(sc.Spec.Name, sc.Spec.Argv, sc.Spec.Args),
+		Options:       taskopt.ScheduleFacts(&sc.Spec, false, duration),
+		Runs:          runs,
+		Stale:         stale,
+		Advice:        scheduleAdvice(sc),
 	}, nil
 }
 

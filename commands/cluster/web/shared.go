@@ -42,8 +42,11 @@ func ReaderClient(cl *client.Client, timeout time.Duration) *client.Client {
 			return nil, err
 		}
 		expiry := time.AfterFunc(timeout, func() { _ = conn.Close() }) // a connection through ssh has no deadlines
-		defer expiry.Stop()
-		if err := checkConnection(conn); err != nil {
+		err = checkConnection(conn)
+		if !expiry.Stop() {
+			return nil, core.Faultf(core.CodeTimeout, "no answer in time")
+		}
+		if err != nil {
 			_ = conn.Close()
 			return nil, err
 		}
@@ -81,7 +84,9 @@ func (s *Site) Share(cl *client.Client) {
 	s.path, s.shared = "/", true
 	s.route(func(inner http.HandlerFunc) http.HandlerFunc {
 		return func(w http.ResponseWriter, r *http.Request) {
-			_, err := CheckReader(r.Context(), cl)
+			ctx, cancel := context.WithTimeout(r.Context(), s.timeout)
+			defer cancel()
+			_, err := CheckReader(ctx, cl)
 			if err != nil {
 				Refuse(w, err)
 				return

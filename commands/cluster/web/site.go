@@ -43,7 +43,8 @@ type Site struct {
 	timer *time.Timer // until Closed
 	mux   http.ServeMux
 
-	shared bool // any Host is accepted, and no link is needed
+	timeout time.Duration // of each request to the node
+	shared  bool          // any Host is accepted, and no link is needed
 }
 
 // Open makes the site ready to be served at HOST:PORT, and gives the link to it.
@@ -156,11 +157,26 @@ func Refuse(w http.ResponseWriter, err error) {
 	if !errors.As(err, &fault) {
 		fault = core.Faultf(core.CodeInternal, "%v", err)
 	}
+	fault = forThePage(fault)
 	status := http.StatusBadGateway // it is the node that does not answer as it should
 	if fault.Code == core.CodeUnheard {
 		status = http.StatusNotFound
 	}
 	refuse(w, status, fault)
+}
+
+// forThePage replaces advice that is meant for a command line. The node has answered when hb web
+// started, so this machine is a member, and a visitor has no flags.
+func forThePage(fault *core.Fault) *core.Fault {
+	switch fault.Code {
+	case core.CodeNoNode:
+		return core.Faultf(fault.Code, "%s", fault.Message).
+			WithHint("start the node again on its machine; hb status on another member shows whether the cluster works on")
+	case core.CodeTimeout:
+		return core.Faultf(fault.Code, "the node does not answer in time").
+			WithHint("it hangs, is overloaded or waits for a leader; hb status on another member shows whether the cluster works on")
+	}
+	return fault
 }
 
 func refuse(w http.ResponseWriter, status int, f *core.Fault) {

@@ -6,7 +6,6 @@ import (
 	"strconv"
 	"strings"
 
-	"hb/commands/render"
 	"hb/core/api"
 )
 
@@ -42,7 +41,7 @@ func (p *source) task(ctx context.Context, r *http.Request) (any, error) {
 		return nil, err
 	}
 	t.Changes, _ = p.client.ChangesIfFailed(ctx, t) // the task is shown without them, too
-	out := TaskView{Task: t, Command: render.Command(t.Name, t.Argv, t.Args), Counts: t.ElementPage.Counts, Matching: t.ElementPage.Matching}
+	out := TaskView{Task: t, Command: commandLine(t.Name, t.Argv, t.Args), Counts: t.ElementPage.Counts, Matching: t.ElementPage.Matching}
 	out.Stale = stale
 	out.Advice = adviceFor(t, p.parentOf(ctx, t))
 	return out, nil

@@ -12,6 +12,7 @@ import (
 	"hb/commands/render"
 	"hb/core/api"
 	"hb/core/client"
+	"hb/core/text/shellwords"
 )
 
 // TaskRow is a task in a list.
@@ -26,17 +27,23 @@ type TaskRow struct {
 	Job       string        `json:"job"` // the name of its schedule, or else its own
 	Scheduled bool          `json:"scheduled"`
 	Progress  *api.Progress `json:"progress"`
+	// Group is the same for the tasks that share a row when they are listed by job.
+	Group string `json:"group"`
+	// Named reports whether Job says more than the name of its program.
+	Named bool `json:"named"`
+	// Whole is the status of the whole task, if Status is that of its part on one machine.
+	Whole string `json:"whole,omitempty"`
 }
 
 // maxTasks is how many tasks the page gets, and among how many it searches.
 const maxTasks = 2000
 
-// tasks returns the newest ?limit= tasks, filtered by ?status= and ?node=. With ?find=, they are
+// tasks returns the newest ?limit= tasks, filtered by ?status=. With ?find=, they are
 // those of the newest that contain it, or else older ones with exactly that name.
 func (p *source) tasks(ctx context.Context, r *http.Request) (any, error) {
 	limit, _ := strconv.Atoi(r.FormValue("limit"))
 	limit = min(max(limit, 1), maxTasks)
-	q := client.TaskQuery{Newest: limit, Status: r.Form["status"], Node: r.FormValue("node")}
+	q := client.TaskQuery{Newest: limit, Status: r.Form["status"]}
 	find := r.FormValue("find")
 	if find != "" {
 		q.Newest = maxTasks
@@ -63,10 +70,38 @@ func (p *source) taskRows(ctx context.Context, q client.TaskQuery) ([]TaskRow, e
 	}
 	list := []TaskRow{}
 	for _, t := range slices.Backward(page.Tasks) {
-		job := cmp.Or(render.Text(t.Schedule), t.Name)
-		list = append(list, TaskRow{t.ID, render.NamedCommand(&t), t.Status, t.Node, t.Submitted, t.Ended, t.Exit, job, t.Schedule != nil, t.Progress})
+		list = append(list, taskRowOf(&t))
 	}
 	return list, nil
+}
+
+func taskRowOf(t *api.TaskRow) TaskRow {
+	row := TaskRow{
+		ID: t.ID, Command: commandLine(t.Name, t.Argv, t.Args), Status: t.Status, Node: t.Node, Submitted: t.Submitted, Ended: t.Ended, Exit: t.Exit,
+		Job: cmp.Or(render.Text(t.Schedule), t.Name), Scheduled: t.Schedule != nil, Progress: t.Progress,
+	}
+	hasPrefix := render.NamedCommand(t) != render.Command(t.Name, t.Argv, t.Args)
+	if hasPrefix {
+		row.Command = row.Job + ": " + row.Command
+	}
+	isDefined := len(t.Argv) == 0 // by hb.toml
+	row.Named = hasPrefix || isDefined || row.Scheduled
+	switch {
+	case row.Scheduled:
+		row.Group = "schedule " + row.Job
+	case t.Progress != nil: // its progress would be lost in a row with others
+		row.Group = "list " + t.ID
+	case row.Named:
+		row.Group = "name " + row.Job
+	default: // tasks that share only a program, such as sh, have nothing to do with each other
+		row.Group = "command " + row.Command
+	}
+	return row
+}
+
+// commandLine returns a command as hb task show prints it: in one line that a shell reads as that command.
+func commandLine(name string, argv, args []string) string {
+	return shellwords.Join(render.CommandWords(name, argv, args)...)
 }
 
 // lists returns the running tasks that have elements.
@@ -92,9 +127,8 @@ type scheduleRow struct {
 	Last    *time.Time        `json:"last"`
 	Ended   *api.ScheduleEnd  `json:"ended"`
 	Runs    []api.ScheduleRun `json:"runs"`
-	Failing bool              `json:"failing"`
-	Overdue bool              `json:"overdue"`
-	// LastLine is the end of the output of the run that has failed, if any.
+	scheduleState
+	// LastLine is the end of the output of the run to blame, if any.
 	LastLine string `json:"last_line"`
 }
 
@@ -109,8 +143,9 @@ func (p *source) work(ctx context.Context, _ *http.Request) (any, error) {
 	}
 	out := WorkView{Schedules: []scheduleRow{}, Locks: append([]api.LockRecord{}, locks.Locks...)}
 	for _, s := range all.Schedules {
-		row := scheduleRow{Name: s.Name, When: cmp.Or(render.Text(s.Cron), "on "+render.Text(s.Event)), Command: render.Command(s.Spec.Name, s.Spec.Argv, s.Spec.Args), Paused: s.Paused, Task: s.Task, Last: s.Last, Ended: s.Ended}
-		row.Runs, row.Failing, row.Overdue = append([]api.ScheduleRun{}, s.Runs...), s.Failing, s.Overdue
+		row := scheduleRow{Name: s.Name, When: cmp.Or(render.Text(s.Cron), "on "+render.Text(s.Event)), Command: commandLine(s.Spec.Name, s.Spec.Argv, s.Spec.Args), Paused: s.Paused, Task: s.Task, Last: s.Last, Ended: s.Ended}
+		row.Runs = append([]api.ScheduleRun{}, s.Runs...)
+		row.scheduleState = stateOf(&s)
 		if len(s.Next) > 0 {
 			row.Next = &s.Next[0]
 		}

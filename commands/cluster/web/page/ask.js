@@ -9,16 +9,16 @@ export class Refusal extends Error {
   }
 }
 
-const ended = { message: 'hb web does not answer any more: it has ended, or this machine was away', hint: 'hb web opens a new page' }
+// silenceSeconds is how long the page waits for hb web, which itself waits 10 s for the node.
+export const silenceSeconds = 15
+
+// unanswered throws the refusal for a request that has failed or was aborted.
+function unanswered() {
+  throw new Refusal({ message: 'hb web does not answer: it has ended or hangs, or this machine was away', hint: 'if it has ended, hb web opens a new page' }, 0)
+}
 
 async function exchange(path, options) {
-  let response
-  try {
-    response = await fetch(path, options)
-  } catch (error) {
-    if (error.name === 'AbortError') throw error
-    throw new Refusal(ended, 0)
-  }
+  const response = await fetch(path, options).catch(unanswered)
   if (response.ok) return response
   const fault = await response.json().catch(() => null)
   throw fault?.message ? new Refusal(fault, response.status) : foreign(response)
@@ -35,7 +35,7 @@ export async function enter() {
   const secret = location.hash.match(/^#enter=(\w+)$/)
   if (!secret) return
   history.replaceState(null, '', location.pathname)
-  await exchange('enter', { method: 'POST', body: secret[1] })
+  await exchange('enter', { method: 'POST', body: secret[1], signal: AbortSignal.timeout(silenceSeconds * 1000) })
 }
 
 const query = (values) => {
@@ -44,52 +44,27 @@ const query = (values) => {
   return words
 }
 
-// ask gives one answer.
-export async function ask(what, values = {}) {
-  const response = await exchange(`data/${what}?${query(values)}`)
-  try {
-    return await response.json()
-  } catch (error) {
-    throw error instanceof SyntaxError ? foreign(response) : new Refusal(ended, 0)
-  }
-}
-
-// follow hands on each line of an answer that goes on.
-export async function follow(what, values, signal, each) {
+// ask yields each line of an answer. Most answers have one line, and the output of a task goes on.
+// It calls heard whenever some bytes have come.
+export async function* ask(what, values, signal, heard) {
   const response = await exchange(`data/${what}?${query(values)}`, { signal })
   const reader = response.body.pipeThrough(new TextDecoderStream()).getReader()
-  for (let rest = ''; ;) {
-    const { value, done } = await reader.read()
-    if (done) return
-    const lines = (rest + value).split('\n')
+  const parse = (line) => {
+    try {
+      return JSON.parse(line)
+    } catch {
+      throw foreign(response)
+    }
+  }
+  let rest = ''
+  for (;;) {
+    const { value, done } = await reader.read().catch(unanswered)
+    if (done) break
+    heard()
+    const lines = value.split('\n')
+    lines[0] = rest + lines[0]
     rest = lines.pop()
-    lines.forEach((line) => each(JSON.parse(line)))
+    for (const line of lines) yield parse(line)
   }
-}
-
-// again does something at once and every so many seconds, while somebody looks, but for no
-// more than a tenth of the time: of thousands of members there is much to tell. While nobody
-// looks it does it once a minute, if it is for the title. It returns how to do it now.
-export function again(seconds, job, always = false) {
-  let timer, busy = false, once = false
-  const run = async () => {
-    clearTimeout(timer)
-    if (busy) {
-      once = true
-      return
-    }
-    busy = true
-    const began = performance.now()
-    await job()
-    busy = false
-    if (once) {
-      once = false
-      return run()
-    }
-    if (!document.hidden) timer = setTimeout(run, Math.max(seconds * 1000, 9 * (performance.now() - began)))
-    else if (always) timer = setTimeout(run, 60_000)
-  }
-  document.addEventListener('visibilitychange', () => document.hidden || run())
-  run()
-  return run
+  if (rest) yield parse(rest)
 }

@@ -1,72 +1,70 @@
 // One member, task or schedule, in front of the page.
 
-import { ask } from './ask.js'
-import { chart, draw } from './chart.js'
-import { el, plain } from './dom.js'
-import { condition } from './members.js'
-import { commands, facts, head } from './parts.js'
-import { showSchedule } from './schedule.js'
-import { showTask } from './task.js'
-import { showTasks } from './tasks.js'
-import { bytes, clock, many, trip } from './words.js'
+import { el, patch } from './dom.js'
+import { MemberPage } from './member.js'
+import { oldNote } from './parts.js'
+import { SchedulePage } from './schedule.js'
+import { TaskPage } from './task.js'
 
-// memberAdvice returns the commands that make sense for a member now.
-function memberAdvice(m) {
-  if (m.status === 'left') return []
-  if (m.status === 'dead') return m.ephemeral ? [] : [{ command: `hb forget ${m.name}`, effect: 'if the machine is gone for good' }]
-  return [
-    m.drained ? { command: `hb resume ${m.name}`, effect: 'lets new tasks come to it again' } : { command: `hb drain ${m.name}`, effect: 'keeps new tasks from it' },
-    m.pool ? { command: 'hb doctor', effect: 'there tries its connections to the members' } : { command: `hb probe ${m.name}`, effect: 'tries all ways to it' },
-  ]
-}
+// pages are the kinds of pages. Each has a feed, stop() and view(). The view has a title, a status with
+// its mood, and the content. It is null until there is something to show.
+const pages = { task: TaskPage, member: MemberPage, schedule: SchedulePage }
 
-// amount is how much there is of what tasks can reserve.
-const amount = (thing, n) => (thing.name === 'mem' ? bytes(n) : n)
+// Detail shows what the address names behind its #.
+export class Detail {
+  #dialog
+  #front
+  #page = null
+  #name = '' // of the page, such as "schedule backup"
 
-async function showMember(dialog, id, signal, seen) {
-  const m = (seen.look ?? await ask('look')).members.find((one) => one.id === id)
-  if (!m) throw new Error('There is no such member any more.')
-  const load = seen.load.members.find((one) => one.id === id), graph = chart()
-  if (load) draw(graph, load.stress, 1000)
-  const tasks = el('section', {}, el('h3', {}, 'Its newest tasks'), el('ul', { class: 'rows' }), el('p', { class: 'none', hidden: true }))
-  dialog.replaceChildren(
-    head(m.name, m.status, { alive: '', left: '' }[m.status] ?? 'bad'),
-    load?.stress.some((s) => s !== null) ? el('figure', {}, graph, el('figcaption', {}, `Stress in the last hour, at most ${Math.max(0, ...load.stress)} of 1000`)) : '',
-    facts({
-      state: condition(m), address: m.address, role: m.role, pool: m.pool, 'round trip': trip(m.rtt_seconds), tasks: m.tasks.slots === null ? '' : `${m.tasks.running ?? 0} of ${many(m.tasks.slots, 'slot')}`,
-      has: m.has?.map((t) => `${amount(t, t.taken)} of ${amount(t, t.amount)} ${t.name}`).join(', '), tags: Object.entries(m.tags ?? {}).map(([k, v]) => `${k}=${v}`).join(', '),
-      version: m.version, [`${m.status} since`]: m.since && clock(m.since), ID: m.id,
-    }),
-    tasks,
-    commands(memberAdvice(m)),
-  )
-  const list = await ask('tasks', { node: m.id, limit: 20 })
-  if (!signal.aborted) showTasks(tasks, list, 'here')
-}
+  constructor(dialog, front) {
+    this.#dialog = dialog
+    this.#front = front
+    dialog.addEventListener('close', () => dialog.open || this.#leave()) // the event comes late, perhaps after the next page
+    dialog.addEventListener('click', (event) => event.target === dialog && dialog.close()) // beside it
+    addEventListener('hashchange', () => this.#route())
+    this.#route()
+  }
 
-// openDetail shows what the address names behind its #, and follows it until that changes.
-export function openDetail(dialog, seen) {
-  let current = new AbortController()
-  const route = () => {
-    current.abort()
-    current = new AbortController()
+  #leave() {
+    this.#page?.stop()
+    this.#page = null
+    if (/^#\w+=/.test(location.hash)) history.replaceState(null, '', location.pathname + location.search)
+  }
+
+  #route() {
     const [, kind, id] = location.hash.match(/^#(task|member|schedule)=([\w.-]+)$/) ?? []
     if (!kind) {
-      if (dialog.open) dialog.close()
+      this.#dialog.close()
       return
     }
-    dialog.replaceChildren(head(' ', '', ''))
-    if (!dialog.open) dialog.showModal()
-    dialog.scrollTop = 0
-    const { signal } = current
-    const show = { task: showTask, member: showMember, schedule: showSchedule }[kind]
-    show(dialog, id, signal, seen).catch((error) => signal.aborted || dialog.replaceChildren(head(plain(error.message), '', ''), el('p', {}, error.hint ?? '')))
+    this.#page?.stop()
+    this.#page = new pages[kind](id, this.#front)
+    this.#name = `${kind} ${id}`
+    this.draw()
+    if (!this.#dialog.open) this.#dialog.showModal()
+    this.#dialog.querySelector('.close').focus()
+    this.#dialog.scrollTop = 0
   }
-  dialog.addEventListener('close', () => {
-    current.abort()
-    if (/^#\w+=/.test(location.hash)) history.replaceState(null, '', location.pathname + location.search)
-  })
-  dialog.addEventListener('click', (event) => event.target === dialog && dialog.close()) // beside it
-  addEventListener('hashchange', route)
-  route()
+
+  draw() {
+    if (!this.#page) return
+    const { feed } = this.#page
+    const { title, status, mood, content } = this.#page.view() ?? { title: this.#name, content: [el('p', {}, feed.outage?.hint)] }
+    const header = el('header', {},
+      el('h2', { id: 'detail-title' }, el('bdi', {}, title)),
+      status && el('span', { class: `status ${feed.outage ? '' : mood}` }, status),
+      el('button', { type: 'button', class: 'close', 'aria-label': 'Close', onclick: () => this.#dialog.close() }, '×'),
+      oldNote(feed))
+    this.#keepingRow(() => patch(this.#dialog, [header, el('div', { key: this.#name, class: feed.outage ? 'old' : undefined }, ...content)]))
+  }
+
+  // keepingRow calls change, and then scrolls so that a visible row with the focus has not moved.
+  #keepingRow(change) {
+    const row = this.#dialog.querySelector('tr:focus-within')
+    const top = row?.getBoundingClientRect().top
+    change()
+    const wasVisible = top >= 0 && top < innerHeight
+    if (wasVisible && row.isConnected) this.#dialog.scrollBy(0, row.getBoundingClientRect().top - top)
+  }
 }

@@ -1,31 +1,31 @@
-// What the pages of a task, a schedule and a member are made of.
+// What the pages have in common.
 
 import { el } from './dom.js'
+import { clock } from './words.js'
+
+const isEmpty = (value) => value === null || value === undefined || value === false || value.length === 0
 
 // facts is a list of names and values; a value that says nothing is left out.
 export function facts(values) {
-  const list = el('dl')
-  for (const [name, value] of Array.isArray(values) ? values : Object.entries(values)) {
-    if (value === null || value === undefined || value === '' || value.length === 0) continue
-    list.append(el('dt', {}, name), el('dd', {}, ...[value].flat()))
-  }
-  return list
+  const entries = Array.isArray(values) ? values : Object.entries(values)
+  const pair = ([name, value]) => [el('dt', { key: name }, name), el('dd', { key: name }, ...[value].flat())]
+  return el('dl', {}, ...entries.filter(([, value]) => !isEmpty(value)).flatMap(pair))
 }
 
 // commands is a list of commands to type, each with its effect.
-export const commands = (advice) => el('ul', { class: 'remedy' }, ...advice.map(({ command, effect }) => el('li', {}, el('code', {}, command), ` ${effect}`)))
+export const commands = (advice) => el('ul', { class: 'remedy' }, ...advice.map(({ command, effect }) => el('li', { key: command }, el('code', {}, command), ` ${effect}`)))
 
-// head is the title of a page, with the button that closes it.
-export function head(title, status, kind) {
-  const close = el('button', { type: 'button', class: 'close', 'aria-label': 'Close', on: { click: (e) => e.target.closest('dialog').close() } }, '×')
-  return el('header', {}, el('h2', { id: 'detail-title' }, el('bdi', {}, title)), status ? el('span', { class: `status ${kind}` }, status) : '', close)
-}
+// commandBox shows the command of a task or a schedule.
+export const commandBox = (command) => el('pre', { class: 'command', tabindex: 0, 'aria-label': 'Command' }, command)
 
-// table has a row for each list of cells.
-export function table(label, headings, cells) {
-  const row = (one) => el('tr', {}, ...one.map((cell) => el('td', {}, cell ?? '')))
+// rows is a list whose items have keys.
+export const rows = (items) => el('ul', { class: 'rows' }, ...items)
+
+// table has a row for each pair of a key and a list of cells.
+export function table(label, headings, lines) {
+  const row = ([key, cells]) => el('tr', { key }, ...cells.map((cell) => el('td', {}, cell)))
   return el('div', { class: 'scrolls', tabindex: 0, role: 'region', 'aria-label': label },
-    el('table', { class: 'list' }, el('thead', {}, el('tr', {}, ...headings.map((h) => el('th', { scope: 'col' }, h)))), el('tbody', {}, ...cells.map(row))))
+    el('table', { class: 'list' }, el('thead', {}, el('tr', {}, ...headings.map((h) => el('th', { scope: 'col' }, h)))), el('tbody', {}, ...lines.map(row))))
 }
 
 const number = (n) => n.toLocaleString('en')
@@ -35,16 +35,15 @@ export const progressWords = (p) => `${number(p.done)} of ${number(p.total)} end
 
 // progressBar draws that.
 export function progressBar(p) {
-  const part = (kind, n) => {
-    const node = el('i', { class: kind, hidden: n <= 0 })
-    node.style.width = `${(100 * n) / p.total}%`
-    return node
-  }
+  const part = (kind, n) => el('i', { class: kind, hidden: n <= 0, style: { width: `${(100 * n) / p.total}%` } })
   return el('span', { class: 'progress', role: 'img', 'aria-label': progressWords(p) }, part('bad', p.failed), part('ok', p.done - p.failed))
 }
 
-// pause returns after so many seconds.
-export const pause = (seconds) => new Promise((resolve) => setTimeout(resolve, seconds * 1000))
-
 // staleNote marks a record that the node has read from its own copy.
-export const staleNote = ({ stale }) => (stale ? el('p', { class: 'warn' }, 'No majority confirms this. It is what this node knows, and may be out of date.') : '')
+export const staleNote = ({ stale }) => stale && el('p', { class: 'warn' }, 'No majority confirms this. It is what this node knows, and may be out of date.')
+
+// oldWords says how old the last answer of a feed is, if there was one.
+export const oldWords = ({ at }) => (at ? `What follows is from ${clock(at)}.` : '')
+
+// oldNote says why a feed is old, if it is.
+export const oldNote = (feed) => feed.outage && el('p', { class: 'outage', role: 'status' }, `${feed.outage.message}. ${oldWords(feed)}`)

@@ -1,9 +1,9 @@
 // The page of one schedule: its settings, its runs, and how long they took.
 
-import { ask } from './ask.js'
-import { el } from './dom.js'
+import { el, linked } from './dom.js'
+import { Feed } from './feed.js'
 import { runWords } from './jobs.js'
-import { commands, facts, head, pause, staleNote, table } from './parts.js'
+import { commandBox, commands, facts, staleNote, table } from './parts.js'
 import { exitWords, mood } from './tasks.js'
 import { ago, clock, many, span, until } from './words.js'
 
@@ -12,9 +12,8 @@ function plot(runs) {
   const ended = runs.filter((r) => r.at).reverse(), longest = Math.max(0, ...ended.map((r) => r.took_seconds))
   if (!longest) return ''
   const bar = (r) => {
-    const node = el('a', { href: `#task=${r.task}`, class: mood(r.status), title: runWords(r), 'aria-label': runWords(r), tabindex: -1 })
-    node.style.height = `${(100 * r.took_seconds) / longest}%`
-    return node
+    const style = { height: `${(100 * r.took_seconds) / longest}%` }
+    return el('a', { key: r.task, href: `#task=${r.task}`, class: mood(r.status), title: runWords(r), 'aria-label': runWords(r), tabindex: -1, style })
   }
   const median = ended.map((r) => r.took_seconds).sort((a, b) => a - b)[Math.floor(ended.length / 2)]
   return el('figure', {}, el('div', { class: 'durations' }, ...ended.map(bar)),
@@ -26,13 +25,12 @@ const runCells = (r) => [
   r.node, r.took_seconds ? span(r.took_seconds) : '', el('a', { href: `#task=${r.task}` }, 'output'),
 ]
 
-function page(s) {
-  const state = s.overdue ? 'overdue' : s.failing ? 'failing' : s.paused ? 'paused' : ''
+function content(s) {
   return [
-    head(s.name, state, s.overdue || s.failing ? 'bad' : ''),
     staleNote(s),
-    el('pre', { class: 'command', tabindex: 0, 'aria-label': 'Command' }, s.command),
+    commandBox(s.command),
     facts([
+      ...s.troubles.map((text) => ['problem', el('span', { class: s.trouble ? 'bad' : undefined }, ...linked(text))]),
       ['when', s.cron ? `${s.cron} (${s.zone})` : `at the event ${s.event}`],
       ['next', s.paused ? 'it is paused' : s.next[0] && `${clock(s.next[0])}, ${until(s.next[0])}`],
       ['machine silent', s.silent?.join(' ')], ['no machine', s.stranded?.join(' ')],
@@ -45,15 +43,21 @@ function page(s) {
     ]),
     commands(s.advice),
     plot(s.runs),
-    s.runs.length ? table('Runs', ['ended', 'result', 'machine', 'took', ''], s.runs.map(runCells)) : el('p', { class: 'none' }, 'It has not run yet.'),
-  ].filter(Boolean)
+    s.runs.length ? table('Runs', ['ended', 'result', 'machine', 'took', ''], s.runs.map((r) => [r.task, runCells(r)])) : el('p', { class: 'none' }, 'It has not run yet.'),
+  ]
 }
 
-// showSchedule keeps the page up to date until the signal.
-export async function showSchedule(dialog, name, signal) {
-  for (let shown = ''; !signal.aborted; await pause(5)) {
-    const s = await ask('schedule', { name }), state = JSON.stringify(s)
-    if (state !== shown && !signal.aborted) dialog.replaceChildren(...page(s))
-    shown = state
+export class SchedulePage {
+  constructor(name) {
+    this.feed = new Feed('schedule', { values: () => ({ name }), seconds: () => 3 })
+  }
+
+  stop() {
+    this.feed.stop()
+  }
+
+  view() {
+    const s = this.feed.value
+    return s && { title: s.name, status: s.trouble || (s.paused ? 'paused' : ''), mood: s.trouble ? 'bad' : '', content: content(s) }
   }
 }

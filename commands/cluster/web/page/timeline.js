@@ -1,6 +1,6 @@
 // The timeline: a lane for the leader, and for members, links, locks and schedules.
 
-import { el, set } from './dom.js'
+import { el } from './dom.js'
 import { clock } from './words.js'
 
 // ranges are how far back the timeline can reach, and the step of its axis, in minutes.
@@ -20,28 +20,26 @@ function ticks(from, to, step) {
   return all
 }
 
-// showTimeline draws one of the ranges.
-export function showTimeline(place, { now, lanes }, range) {
-  set(place.parentNode, 'hidden', false) // first, so that it has a width
-  const to = Date.parse(now), from = to - range.minutes * 60e3
-  const step = range.step * 60e3 * (place.clientWidth < 600 ? 2 : 1)
+// lanesView describes one of the ranges, up to the time to in milliseconds.
+export function lanesView(lanes, range, to) {
+  const from = to - range.minutes * 60e3
+  const step = range.step * 60e3 * (innerWidth < 760 ? 2 : 1)
   const share = (t) => (100 * (Math.max(t, from) - from)) / (to - from)
   const bar = (s) => {
     const begin = Date.parse(s.from), end = s.to ? Date.parse(s.to) : to
     if (end < from) return ''
     const text = `${s.text}, ${clock(s.from)} to ${s.to ? clock(s.to) : 'now'}`
-    const node = el('span', { class: `span is-${s.state}`, title: text, role: 'img', 'aria-label': text }, share(end) - share(begin) > 8 ? s.text : '')
-    node.style.right = `${100 - share(end)}%` // so that the shortest stays inside
-    node.style.width = `${share(end) - share(begin)}%`
-    return node
+    const style = { right: `${100 - share(end)}%`, width: `${share(end) - share(begin)}%` } // from the right, so that the shortest stays inside
+    return el('span', { key: s.from, class: `span is-${s.state}`, title: text, role: 'img', 'aria-label': text, style }, share(end) - share(begin) > 8 ? s.text : '')
   }
-  const tick = (t) => {
-    const node = el('span', { class: 'tick' }, new Date(t).toTimeString().slice(0, 5))
-    node.style.left = `${share(t)}%`
-    return node
-  }
-  place.replaceChildren(
-    ...lanes.flatMap((lane) => [el('span', { class: 'name', title: lane.name }, lane.name), el('div', { class: 'lane' }, ...lane.spans.map(bar))]),
-    el('span'), el('div', { class: 'axis', 'aria-hidden': 'true' }, ...ticks(from, to, step).map(tick), el('span', { class: 'tick now' }, 'now')),
-  )
+  const tick = (t) => el('span', { key: t, class: 'tick', style: { left: `${share(t)}%` } }, new Date(t).toTimeString().slice(0, 5))
+  const row = (lane) => [el('span', { key: `lane ${lane.name}`, class: 'name', title: lane.name }, lane.name), el('div', { key: `lane ${lane.name}`, class: 'lane' }, ...lane.spans.map(bar))]
+  return el('div', { id: 'lanes' }, ...lanes.flatMap(row),
+    el('span'), el('div', { class: 'axis', 'aria-hidden': 'true' }, ...ticks(from, to, step).map(tick), el('span', { class: 'tick now' }, 'now')))
 }
+
+const legendEntry = (state, text) => el('span', {}, el('i', { class: `span ${state}` }), text)
+
+// legend explains the colours.
+export const legend = el('p', { id: 'legend' },
+  legendEntry('', 'leads or holds'), legendEntry('is-off', 'off on purpose, or unknown'), legendEntry('is-warn', 'impaired'), legendEntry('is-bad', 'down or failed'))

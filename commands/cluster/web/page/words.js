@@ -16,7 +16,16 @@ export function span(seconds) {
 // whole is such a duration of which no part of a second matters.
 const whole = (seconds) => (seconds < minute ? `${Math.floor(seconds)} s` : span(seconds))
 
-const since = (time) => (Date.now() - Date.parse(time)) / 1000
+let present = Date.now()
+
+// setPresent sets the time from which ages are counted, in milliseconds. During an outage that is the
+// time of the last answer, because nobody knows whether a task still runs.
+export function setPresent(time) {
+  present = time
+}
+
+// since is how many seconds ago a time was.
+export const since = (time) => (present - new Date(time)) / 1000
 
 // ago is how long ago a time was.
 export const ago = (time) => (since(time) < 1 ? 'now' : `${whole(since(time))} ago`)
@@ -28,7 +37,7 @@ export const until = (time) => (since(time) > -1 ? 'now' : `in ${whole(-since(ti
 export const lasting = (time) => `for ${whole(Math.max(0, since(time)))}`
 
 // took is the time between two times, the second of which may be now.
-export const took = (from, to) => span((Date.parse(to ?? new Date().toISOString()) - Date.parse(from)) / 1000)
+export const took = (from, to) => span(to ? (Date.parse(to) - Date.parse(from)) / 1000 : since(from))
 
 // clock is a time of day, with its date where that is not today's.
 export function clock(time) {
