@@ -12,14 +12,22 @@ import (
 	"time"
 )
 
-// browser is a Chromium without a window, driven by its own protocol over two pipes.
+// chromium is a Chromium without a screen, driven by its own protocol over two pipes.
+type chromium struct {
+	t      *testing.T
+	to     io.Writer
+	pipe   *os.File // under from
+	from   *bufio.Reader
+	calls  int
+	errors []string // of all windows
+	// expectsOutage keeps failed requests out of errors.
+	expectsOutage bool
+}
+
+// browser is one window of a Chromium.
 type browser struct {
-	t       *testing.T
-	to      io.Writer
-	from    *bufio.Reader
-	calls   int
-	session string // of the tab
-	errors  []string
+	*chromium
+	session string
 }
 
 // startBrowser starts one with an empty profile, which reaches only this machine. It skips,
@@ -63,15 +71,22 @@ func startBrowser(t *testing.T) *browser {
 		late.Stop()
 		weRead.Close()
 	})
-	weRead.SetReadDeadline(time.Now().Add(3 * time.Minute))
-	b := &browser{t: t, to: weWrite, from: bufio.NewReaderSize(weRead, 1<<20)}
+	c := &chromium{t: t, to: weWrite, pipe: weRead, from: bufio.NewReaderSize(weRead, 1<<20)}
+	return c.newWindow()
+}
+
+// newWindow opens an empty window. Unlike a tab, it stays visible when another is opened.
+func (c *chromium) newWindow() *browser {
+	c.t.Helper()
+	b := &browser{chromium: c}
 	var target struct{ TargetID string }
-	b.call("Target.createTarget", map[string]any{"url": "about:blank"}, &target)
+	b.call("Target.createTarget", map[string]any{"url": "about:blank", "newWindow": true}, &target)
 	var attached struct{ SessionID string }
 	b.call("Target.attachToTarget", map[string]any{"targetId": target.TargetID, "flatten": true}, &attached)
 	b.session = attached.SessionID
 	b.call("Runtime.enable", nil, nil)
 	b.call("Log.enable", nil, nil)
+	b.call("Emulation.setFocusEmulationEnabled", map[string]any{"enabled": true}, nil)
 	return b
 }
 
@@ -92,6 +107,7 @@ func (b *browser) call(method string, params map[string]any, result any) {
 	if _, err := b.to.Write(append(text, 0)); err != nil {
 		b.t.Fatal(err)
 	}
+	b.pipe.SetReadDeadline(time.Now().Add(3 * time.Minute))
 	for {
 		text, err := b.from.ReadBytes(0)
 		if err != nil {
@@ -108,6 +124,7 @@ func (b *browser) call(method string, params map[string]any, result any) {
 			b.t.Fatal(err)
 		}
 		switch {
+		case message.Method == "Log.entryAdded" && b.expectsOutage && isFromNetwork(message.Params):
 		case message.Method == "Runtime.exceptionThrown" || message.Method == "Log.entryAdded":
 			b.errors = append(b.errors, string(message.Params))
 		case message.ID != b.calls:
@@ -122,6 +139,13 @@ func (b *browser) call(method string, params map[string]any, result any) {
 			return
 		}
 	}
+}
+
+// isFromNetwork reports whether an entry of the browser's log is about a failed request.
+func isFromNetwork(params json.RawMessage) bool {
+	var added struct{ Entry struct{ Source string } }
+	err := json.Unmarshal(params, &added)
+	return err == nil && added.Entry.Source == "network"
 }
 
 // open goes to a page.
@@ -160,6 +184,45 @@ func (b *browser) until(expression string) {
 	})`, expression))
 	if ok != true {
 		b.t.Fatalf("never true: %s\n%s\n%v", expression, b.eval("document.body.innerText"), b.errors)
+	}
+}
+
+// text returns the visible text of the first element that a selector matches.
+func (b *browser) text(selector string) string {
+	b.t.Helper()
+	return b.eval(fmt.Sprintf(`document.querySelector(%q).innerText`, selector)).(string)
+}
+
+// sees waits until the visible text of an element matches a JavaScript regular expression.
+func (b *browser) sees(selector, pattern string) {
+	b.t.Helper()
+	b.until(fmt.Sprintf(`%s.test(document.querySelector(%q).innerText)`, pattern, selector))
+}
+
+// hold puts the focus on one element, and selects the text of another.
+func (b *browser) hold(focused, selected string) {
+	b.t.Helper()
+	b.until(fmt.Sprintf(`document.querySelector(%q) && document.querySelector(%q).textContent`, focused, selected))
+	b.eval(fmt.Sprintf(`{
+		document.querySelector(%q).focus()
+		getSelection().selectAllChildren(document.querySelector(%q))
+		window.held = { focus: document.activeElement, text: String(getSelection()) }
+	}`, focused, selected))
+	if b.eval(`held.focus !== document.body && held.text !== ""`) != true {
+		b.t.Fatalf("cannot focus %s and select %s", focused, selected)
+	}
+}
+
+// stillHolds checks that the focus and the selection are as hold has left them.
+func (b *browser) stillHolds(when string) {
+	b.t.Helper()
+	if b.eval(`document.activeElement === held.focus`) != true {
+		b.t.Errorf("%s the focus is on %.80v, want it on %.80v", when, b.eval(`document.activeElement.outerHTML`), b.eval(`held.focus.outerHTML`))
+	}
+	got := b.eval(`String(getSelection())`)
+	want := b.eval(`held.text`)
+	if got != want {
+		b.t.Errorf("%s the selection is %q, want %q", when, got, want)
 	}
 }
 

@@ -1,87 +1,11 @@
 package cluster_test
 
 import (
-	"bufio"
 	"fmt"
-	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
-
-	"hb/commands/apptest"
-	"hb/netutil/nettest"
 )
-
-// devCluster is three real nodes, of which the first is asked.
-type devCluster struct {
-	t      *testing.T
-	socket string
-	nodes  map[string]*exec.Cmd
-}
-
-func startDevCluster(t *testing.T) *devCluster {
-	t.Helper()
-	c := &devCluster{t: t, nodes: map[string]*exec.Cmd{}}
-	first := nettest.ReserveAddress(t)
-	for i, name := range []string{"web1", "web2", "web3"} {
-		where := "--seed=" + first
-		if i == 0 {
-			where = "--bind=" + first
-		}
-		node := exec.Command(apptest.Program(), "node", "--dev", "--slots=4", "--name", name, "--data", filepath.Join(t.TempDir(), "d"), where)
-		node.Args[0] = "hb"
-		out, err := node.StdoutPipe()
-		if err == nil {
-			err = node.Start()
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
-		c.nodes[name] = node
-		t.Cleanup(func() { c.kill(name) })
-		line, err := bufio.NewReader(out).ReadString('\n')
-		if err != nil {
-			t.Fatal(err)
-		}
-		if i == 0 {
-			c.socket = strings.TrimPrefix(strings.TrimSpace(line), "export HB_SOCKET=")
-		}
-	}
-	c.must("", "wait", "members=3", "voters=3", "--timeout", "60s")
-	return c
-}
-
-func (c *devCluster) kill(name string) {
-	_ = c.nodes[name].Process.Kill()
-	_ = c.nodes[name].Wait()
-}
-
-// hb runs a command, and returns its stdout and stderr.
-func (c *devCluster) hb(stdin string, args ...string) (stdout, stderr string, err error) {
-	cmd := exec.Command(apptest.Program(), append([]string{"--socket", c.socket}, args...)...)
-	var complaints strings.Builder
-	cmd.Args[0], cmd.Stdin, cmd.Stderr = "hb", strings.NewReader(stdin), &complaints
-	out, err := cmd.Output()
-	return strings.TrimSpace(string(out)), complaints.String(), err
-}
-
-func (c *devCluster) must(stdin string, args ...string) string {
-	c.t.Helper()
-	out, complaints, err := c.hb(stdin, args...)
-	if err != nil {
-		c.t.Fatalf("hb %q: %v: %s", args, err, complaints)
-	}
-	return out
-}
-
-// ended submits a task, and returns its ID once it has ended, however.
-func (c *devCluster) ended(stdin string, args ...string) string {
-	c.t.Helper()
-	id := c.must(stdin, args...)
-	_, _, _ = c.hb("", "task", "wait", id)
-	return id
-}
 
 // visit opens a view by its URL, and waits until its text matches a JavaScript regular expression.
 func (b *browser) visit(hash, pattern string) {
@@ -111,7 +35,7 @@ func (b *browser) fits(name string) {
 func TestThePagesOfARealClusterAndAllTheirAdvice(t *testing.T) {
 	const markup = "<img src=x onerror=alert(1)>"
 	b := startBrowser(t)
-	c := startDevCluster(t)
+	c := startDevCluster(t, 3)
 
 	c.must("", "schedule", "add", "nightly", "@yearly", "--on", "web2", "--", "sh", "-c", "sleep 0.$(($$ % 3)); echo done")
 	for range 5 {
