@@ -43,6 +43,10 @@ Each schedule, list, task and member has a page with its own URL. All pages are
 read-only. They show only what you could also see with other hb commands.
 Without a majority, they show what this node knows, as with --stale, and say so.
 
+Every page refreshes itself, and keeps your focus, selection and filter. If the
+node stops or hangs, the page keeps what it shows, and marks that as old. It
+recovers within seconds once the node answers again.
+
 hb web serves the page on 127.0.0.1 until you press ^C. It also exits when no
 browser has had the page open for an hour. If hb cannot start a browser (no
 xdg-open, or no display), it just prints a link to the page. The link works only

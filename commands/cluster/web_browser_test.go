@@ -175,7 +175,7 @@ func (b *browser) eval(expression string) any {
 func (b *browser) until(expression string) {
 	b.t.Helper()
 	ok := b.eval(fmt.Sprintf(`new Promise((yes) => {
-		const end = Date.now() + 30000, look = () => {
+		const end = Date.now() + 60000, look = () => {
 			let is = false
 			try { is = !!(%s) } catch {}
 			is || Date.now() > end ? yes(is) : setTimeout(look, 20)

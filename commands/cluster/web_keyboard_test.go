@@ -66,7 +66,7 @@ func TestARunningListIsWalkedWithTheKeyboard(t *testing.T) {
 	endUpTo(32)
 	b.press("Tab", 9)
 	b.press("Enter", 13)
-	b.sees("#detail", `/part of.*line 33/s`)
+	b.sees("#detail", `/part of.*line 33.*runs for/s`)
 
 	ranFor := b.eval(`document.querySelector("#detail").innerText.match(/runs for\s+.*/)[0]`)
 	b.until(fmt.Sprintf(`document.querySelector("#detail").innerText.match(/runs for\s+.*/)[0] !== %q`, ranFor))

@@ -13,6 +13,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 
@@ -88,8 +89,9 @@ func startSharedNode(t *testing.T) (c *realCluster, program string) {
 }
 
 // startProxy returns the URL of a reverse proxy for a socket. Like nginx, it has an error page in HTML.
-func startProxy(t *testing.T, socket string) string {
-	proxy := httptest.NewServer(&httputil.ReverseProxy{
+// It never answers a request that comes while drops is true.
+func startProxy(t *testing.T, socket string, drops *atomic.Bool) string {
+	forward := &httputil.ReverseProxy{
 		Rewrite: func(r *httputil.ProxyRequest) {
 			r.Out.URL.Scheme = "http"
 			r.Out.URL.Host = "page"
@@ -99,7 +101,14 @@ func startProxy(t *testing.T, socket string) string {
 			http.Error(w, "<h1>Bad Gateway</h1>", http.StatusBadGateway)
 		},
 		ErrorLog: log.New(io.Discard, "", 0), // it would report each stream that an outage breaks
-	})
+	}
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if drops.Load() {
+			<-r.Context().Done()
+			return
+		}
+		forward.ServeHTTP(w, r)
+	}))
 	t.Cleanup(func() { _ = proxy.Config.Close() }) // proxy.Close would wait for the streams
 	return proxy.URL + "/"
 }
@@ -127,14 +136,23 @@ func TestASharedPageOutlastsOutagesBehindAProxy(t *testing.T) {
 		})
 	}
 	startPage()
-	w := startWatch(b, c, "web1", false, func() string { return startProxy(t, socket) })
+	w := startWatch(b, c, "web1", false, func() string { return startProxy(t, socket, new(atomic.Bool)) })
 
 	c.kill("web1")
 	w.seesOutage(`/no node answers/`)
 	c.start("web1")
 	w.seesRecovery("after a restart")
 
+	// Meanwhile another page loses its requests, as on a laptop that changes its network.
+	var drops atomic.Bool
+	b.open(startProxy(t, socket, &drops))
+	b.sees("#lists", `/2 of 5 ended/`)
+	drops.Store(true)
+	b.sees("#wrong", `/no answer has come|hb web does not answer/`)
+	drops.Store(false)
 	w.freeze()
+	b.sees("#lists", `/3 of 5 ended/`)
+	b.until(`!document.querySelector(".old")`)
 
 	c.stop("page")
 	w.seesOutage(`/a proxy answers/`)

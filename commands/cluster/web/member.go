@@ -36,7 +36,7 @@ func (p *source) memberTasks(ctx context.Context, r *http.Request) (any, error) 
 		return nil, err
 	}
 	for i, row := range rows {
-		if row.Progress == nil {
+		if row.Progress == nil || row.Status == api.Succeeded { // it has the same result everywhere
 			continue
 		}
 		// The list was read from the node's own copy, too.
@@ -57,7 +57,7 @@ func partOn(machine string, row TaskRow, t *api.Task) TaskRow {
 		return row
 	}
 	e := t.Elements[worst]
-	row.Whole = row.Status
+	row.Part = true
 	row.Status = e.Status
 	row.Exit = e.Exit
 	if t.All {

@@ -52,6 +52,7 @@ func (p *source) output(w http.ResponseWriter, r *http.Request) {
 		done <- err
 	}()
 	w.Header().Set("Content-Type", "application/jsonl")
+	w.Header().Set("X-Accel-Buffering", "no") // nginx would hold the heartbeats back
 	tick := time.NewTicker(outputInterval)
 	defer tick.Stop()
 	var sent time.Time

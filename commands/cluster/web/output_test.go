@@ -27,3 +27,15 @@ func TestTooMuchOutputLeavesItsBeginningOut(t *testing.T) {
 		}
 	}
 }
+
+// The page drops what it has already by the offsets, when it follows the output again after an outage.
+func TestAPieceThatIsCutKeepsATrueOffset(t *testing.T) {
+	var r outputBuffer
+	err := r.add(&api.Output{Offset: 7, Data: make([]byte, maxOutput+100)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := r.take().Pieces[0].Offset; got != 107 {
+		t.Errorf("got the offset %d, want 107", got)
+	}
+}

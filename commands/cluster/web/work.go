@@ -31,8 +31,8 @@ type TaskRow struct {
 	Group string `json:"group"`
 	// Named reports whether Job says more than the name of its program.
 	Named bool `json:"named"`
-	// Whole is the status of the whole task, if Status is that of its part on one machine.
-	Whole string `json:"whole,omitempty"`
+	// Part reports that Status and Exit are those of the task's part on one machine.
+	Part bool `json:"part,omitempty"`
 }
 
 // maxTasks is how many tasks the page gets, and among how many it searches.

@@ -27,7 +27,7 @@ async function exchange(path, options) {
 // foreign explains an answer that is not from hb web, such as the error or login page of a proxy.
 const foreign = (response) => new Refusal({
   message: `a proxy answers in the place of hb web, with status ${response.status}`,
-  hint: 'check that hb web runs, and reload this page',
+  hint: 'check that hb web runs; if the proxy wants a login, reload this page',
 }, 0)
 
 // enter exchanges the secret of the link for the cookie, and takes it out of sight.

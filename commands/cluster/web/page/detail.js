@@ -59,9 +59,9 @@ export class Detail {
     this.#keepingRow(() => patch(this.#dialog, [header, el('div', { key: this.#name, class: feed.outage ? 'old' : undefined }, ...content)]))
   }
 
-  // keepingRow calls change, and then scrolls so that a visible row with the focus has not moved.
+  // keepingRow calls change, and then scrolls so that a visible row with the focus or the selection has not moved.
   #keepingRow(change) {
-    const row = this.#dialog.querySelector('tr:focus-within')
+    const row = this.#dialog.querySelector('tr:focus-within') ?? getSelection().anchorNode?.parentElement?.closest('dialog tr')
     const top = row?.getBoundingClientRect().top
     change()
     const wasVisible = top >= 0 && top < innerHeight

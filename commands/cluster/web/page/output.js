@@ -82,6 +82,7 @@ export class Output {
       this.isCut ||= line.skipped > 0
       this.add(pieces.map((piece) => this.decode(piece)))
     }
+    if (this.end?.fault) this.end = null // that was an earlier answer
     if (!line.ended) return
     this.end = line
     const result = line.task?.result

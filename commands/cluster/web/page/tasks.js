@@ -27,7 +27,7 @@ export const isOpen = (t) => open.includes(t.status)
 
 // outcomeWords says where a task runs or how far its elements are, and how it has ended.
 function outcomeWords(t) {
-  if (t.whole) return [t.exit ? `${exitWords(t.exit)} here` : 'here', `in all: ${progressWords(t.progress)}`].join(' · ')
+  if (t.part) return [t.exit ? `${exitWords(t.exit)} here` : 'here', `in all: ${progressWords(t.progress)}`].join(' · ')
   if (t.progress) return progressWords(t.progress)
   return [t.node, exitWords(t.exit)].filter(Boolean).join(' · ')
 }
