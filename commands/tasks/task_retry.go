@@ -17,9 +17,6 @@ func runTaskRetry(c *call.Call) error {
 		return err
 	}
 	id, err := taskArg(c)
-	if err == nil {
-		id, err = resolveName(c, id)
-	}
 	if err != nil {
 		return err
 	}
@@ -76,8 +73,7 @@ func retryBody(c *call.Call) (body api.RetryBody, err error) {
 
 const retryHelp = `Submits a copy of a task that has ended, and prints the new ID. The new task
 does not inherit --key, --after-ended or the start time from the old one. If the
-task has not ended, hb exits 1. Instead of an ID you can give the name of a
-schedule or of your own tasks, as for hb task show.
+task has not ended, hb exits 1.
 
 The old ID leads to the retry: hb fetch and --from take its results, --after
 accepts its success, and hb task show links both tasks. The old task keeps its
