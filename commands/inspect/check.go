@@ -44,8 +44,9 @@ remedies. hb-problems(7) lists the problems with their severities. A problem
 with the severity "note" does not change the exit code.
 
 The line also names the warnings that other machines have about themselves, such
-as a full disk. That of a member is at most a WARNING here, and your ranges apply
-to it, too. That of a worker is only a note.
+as a full disk. That of a member is at most a WARNING here, and none if your
+ranges accept that member's figure. A stricter range applies only to this
+machine. The warning of a worker is a note, whatever your ranges are.
 
 To make a note count as a warning, give --warning CODE=0, where CODE is the
 problem's code. To stop hb from warning about a problem, give --warning CODE=

@@ -17,11 +17,12 @@ import (
 // Warnings returns those problems in a node's list that the other members must hear of from this
 // node, because they cannot find them. F has the facts that were judged.
 func Warnings(f *Facts, list *api.Problems) (warnings []*wire.Warning) {
-	for _, p := range list.Problems {
+	for i, p := range list.All() {
 		if p.Severity == api.Note || !isOwn(p, f.Status.Name) {
 			continue
 		}
 		w := &wire.Warning{Code: p.Code, What: p.What, Cause: p.Cause, Remedy: p.Remedy, Value: f.figure(KindOf(p.Code).Figure)}
+		w.Consequence = i >= len(list.Problems)
 		if p.Since != nil {
 			w.SinceNanos = p.Since.UnixNano()
 		}
@@ -136,7 +137,8 @@ func (j *judge) addShared(shared *wire.SharedWarning, running []*api.Member, mor
 	if others := running[1:]; len(others)+more > 0 {
 		p.What += alsoOn(others, more)
 	}
-	p.consequence = strings.HasPrefix(p.Code, "disk-") && j.cannotWrite(m) // member-unfit has said so
+	isUnfit := strings.HasPrefix(p.Code, "disk-") && j.cannotWrite(m) // member-unfit has said so
+	p.consequence = w.GetConsequence() || isUnfit
 }
 
 // knows reports whether this node has found by itself what a machine warns of.

@@ -83,7 +83,7 @@ func TestAnotherMachinesWarningIsNotShownTwiceOrAfterItsDeath(t *testing.T) {
 		x.a(a)
 		b := seenFromB(a)
 		x.b(b)
-		if got := Judge(b).Problems; len(b.Shared) != 1 || len(got) != 1 || got[0].Code != x.want {
+		if got := Judge(b).Problems; len(b.Shared) == 0 || len(got) != 1 || got[0].Code != x.want {
 			t.Errorf("%s: got %v from %v, want only %s", name, got, b.Shared, x.want)
 		}
 	}
@@ -98,5 +98,24 @@ func TestAPoolsLineOutlastsTheWorkerWhoseTextItHas(t *testing.T) {
 	got := slices.DeleteFunc(Judge(f).Problems, func(p api.Problem) bool { return p.Machine == "" })
 	if len(got) != 1 || strings.Contains(got[0].What, "w1") || !strings.HasSuffix(got[0].What, "(also on 49 more, such as w3)") {
 		t.Errorf("got %v, want a note of w2 and 49 more", got)
+	}
+}
+
+func TestAConsequenceStaysOneOnTheOthers(t *testing.T) {
+	a := healthy()
+	a.addDisk("/data", 600<<20, 1<<20)
+	got := Judge(seenFromB(a))
+	if len(got.Problems) != 1 || len(got.Consequences) != 1 || got.Consequences[0].Code != "disk-reserve" {
+		t.Errorf("got %v and %v, want disk-full and the consequence disk-reserve", got.Problems, got.Consequences)
+	}
+}
+
+func TestThisNodesDiskHidesNoFullerOne(t *testing.T) {
+	list := []api.Problem{{Code: "disk-full", Subject: "a", What: "900 MiB"}}
+	for _, name := range []string{"c", "b", "d", "e"} {
+		list = append(list, api.Problem{Code: "disk-full", Subject: name, Machine: name, What: "on " + name})
+	}
+	if got := Fold(list); len(got) != 2 || got[1].What != "on c (and 3 more: b,d,e)" {
+		t.Errorf("got %v, want a's line, and c's for the others", got)
 	}
 }

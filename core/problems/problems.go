@@ -118,9 +118,10 @@ func (p *problem) explains(key string) *problem {
 }
 
 // Fold shortens a list for people: of more than three problems with the same code and severity,
-// only the first remains, and names the subjects of the others.
+// only the first remains, and names the subjects of the others. Those that other machines have
+// reported are folded apart, because the worst of them comes first.
 func Fold(list []api.Problem) (short []api.Problem) {
-	key := func(p api.Problem) string { return p.Code + " " + string(p.Severity) }
+	key := func(p api.Problem) string { return fmt.Sprintln(p.Code, p.Severity, p.Machine != "") }
 	subjects := map[string][]string{}
 	for _, p := range list {
 		subjects[key(p)] = append(subjects[key(p)], p.Subject)

@@ -29,7 +29,7 @@ func (f *Facts) problems(own []Finding) (found []Finding) {
 		found = append(found, ok("cluster", "%s: worker in the pool %s, leader %s", value(n.Status.Cluster.Name), n.Status.Pool, value(n.Status.Leader.Name)))
 	case !f.cut() && n.Status.Health != "no-quorum":
 		s := n.Status
-		found = append(found, ok("cluster", "%s: %s, %d of %d members alive, leader %s", value(s.Cluster.Name), s.Health, s.MembersAlive, s.Members, value(s.Leader.Name)))
+		found = append(found, ok("cluster", "%s: %s, %d of %d members alive, leader %s", value(s.Cluster.Name), problems.Health(s, n.Problems), s.MembersAlive, s.Members, value(s.Leader.Name)))
 	}
 	// Scripts look for member-dead and member-unfit, also where no-quorum or disk-full explains them.
 	kept := slices.DeleteFunc(slices.Clone(n.Consequences), func(p api.Problem) bool {

@@ -105,6 +105,11 @@ func (v *Facts) Apply(limits Limits) *Result {
 			s.add(state, p.What, &p)
 		}
 	}
+	for _, p := range v.List.Consequences {
+		if isOfOther(p) && limits.warnsOfOther(p) && State(s.Code) == OK {
+			s.add(Warning, p.What, &p)
+		}
+	}
 	for _, f := range s.Figures {
 		if states[f.Name] != OK && counts[f.Name] == 0 {
 			s.add(states[f.Name], fmt.Sprintf(cmp.Or(f.format, f.Name+": %s"), cmp.Or(v.absent(f.Name), plainNumber(f.Value))), nil)
@@ -124,20 +129,25 @@ func (s *Result) addNote(p api.Problem) {
 // isOfOther reports whether another machine has found a problem on itself.
 func isOfOther(p api.Problem) bool { return p.Machine != "" }
 
-// addOthers adds the problems in a list that other machines have found on themselves. That of a member
-// is a warning unless the limits accept it there. That of a worker never is.
+// warnsOfOther reports whether a problem that another machine has found on itself is a warning. That of
+// a member is, unless the limits accept it there. That of a worker never is.
+func (l Limits) warnsOfOther(p api.Problem) bool {
+	ranges, isSet := l[cmp.Or(problems.KindOf(p.Code).Figure, p.Code)]
+	isAccepted := isSet && ranges.state(*cmp.Or(p.Value, new(1.0))) == OK
+	return p.Severity != api.Note && !isAccepted
+}
+
+// addOthers adds the problems in a list that other machines have found on themselves.
 func (s *Result) addOthers(list []api.Problem, limits Limits) {
 	var warnings, notes []api.Problem
 	for _, p := range list {
 		if !isOfOther(p) {
 			continue
 		}
-		l, isSet := limits[cmp.Or(problems.KindOf(p.Code).Figure, p.Code)]
-		isAccepted := isSet && l.state(*cmp.Or(p.Value, new(1.0))) == OK
-		if p.Severity == api.Note || isAccepted {
-			notes = append(notes, p)
-		} else {
+		if limits.warnsOfOther(p) {
 			warnings = append(warnings, p)
+		} else {
+			notes = append(notes, p)
 		}
 	}
 	for _, p := range slices.Backward(problems.Fold(warnings)) {

@@ -83,6 +83,22 @@ func TestAnotherMachinesProblemIsAtMostAWarning(t *testing.T) {
 	}
 }
 
+func TestAnotherMembersConsequenceWarnsIfItsCauseIsAccepted(t *testing.T) {
+	v := vital()
+	limits := DefaultLimits()
+	if err := limits.Set(Warning, "disk=500:"); err != nil {
+		t.Fatal(err)
+	}
+	list := &api.Problems{
+		Status:       v.Status,
+		Problems:     []api.Problem{{Code: "disk-full", Severity: api.Warning, Machine: "c", Value: new(600.0)}},
+		Consequences: []api.Problem{{Code: "disk-reserve", Severity: api.Warning, Machine: "c", What: "no files"}},
+	}
+	if got := (&Facts{List: list, Disk: v.disk, Now: v.Now}).Apply(limits).Line(); !strings.HasPrefix(got, "HB WARNING - no files; lab") {
+		t.Errorf("got %q, want a warning of disk-reserve", got)
+	}
+}
+
 // vital is a node of three, all of which live.
 func vital() *node {
 	id, name, leader, commit := "ab", "lab", "b", "7"

@@ -59,7 +59,7 @@ func bounded(list []*wire.Warning) []*wire.Warning {
 	for _, w := range append(first, further...)[:min(len(list), MaxPerMachine)] {
 		c := &wire.Warning{
 			Code: core.Shorten(w.Code, maxCode), What: core.Shorten(w.What, maxText), Cause: core.Shorten(w.Cause, maxText),
-			SinceNanos: w.SinceNanos,
+			SinceNanos: w.SinceNanos, Consequence: w.Consequence,
 		}
 		if v := w.GetValue(); !math.IsNaN(v) && !math.IsInf(v, 0) { // JSON has no such numbers
 			c.Value = w.Value
@@ -86,6 +86,7 @@ func (b *Board) Put(now core.Instant, from core.NodeID, pool string, list []*wir
 	}
 	list = bounded(list)
 	if pool != "" {
+		list = slices.DeleteFunc(list, (*wire.Warning).GetConsequence) // only hb check needs them, where these are notes
 		for _, w := range list {
 			w.Remedy = nil
 		}
