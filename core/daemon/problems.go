@@ -19,6 +19,7 @@ func (d *daemon) watchProblems() {
 		return time.Duration(d.figures.paused.Load()), time.Duration(d.slack.delay.Load())
 	}
 	m.Share = func(list []*wire.Warning) { d.queue.tell(node.Warned{List: list}) }
+	m.Refused = d.Manager.Refused
 	var filters systemd.ServiceFilters
 	m.ServiceLimits = func() []string { return append(systemd.ServiceLimits(), filters.Names()...) }
 	if o.Reload != nil {

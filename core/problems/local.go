@@ -7,7 +7,6 @@ import (
 
 	"hb/core"
 	"hb/core/api"
-	"hb/core/files/space"
 	"hb/core/text/hostlist"
 	"hb/core/text/shellwords"
 )
@@ -32,6 +31,8 @@ type Machine struct {
 	Free *uint64
 	// Disks are those of the data directory and, if it has its own, of the directories of tasks.
 	Disks []Disk
+	// Refused is when the machine last had no room for the files of a task.
+	Refused time.Time
 	// Sync is the mean of the recent syncs if most were slow, and Synced when the last one ended.
 	Sync   time.Duration
 	Synced time.Time
@@ -43,12 +44,6 @@ type Machine struct {
 	// Restart are the changed keys that wait for either.
 	ConfigPath, ConfigFault string
 	Reload, Restart         []string
-}
-
-// A Disk is the file system that holds a directory.
-type Disk struct {
-	Dir string
-	space.Usage
 }
 
 // noticeablyLate is the delay from which a node counts as short of processor time.
@@ -100,33 +95,6 @@ func (j *judge) disk() {
 		} else if s.Kept.Dropped != nil && s.Kept.Dropped.After(j.Now.Add(-24*time.Hour)) {
 			p.fix("make room on the disk of %s", s.Name)
 		}
-	}
-}
-
-// reserve reports a disk that takes no files of tasks, however small they are.
-func (j *judge) reserve(d Disk, holdsData bool) {
-	name := j.Status.Name
-	reserve := d.Reserve()
-	var p *problem
-	switch {
-	case d.ReadOnly:
-		p = j.add("disk-reserve", name, "the disk of %s is read-only, so %s runs no tasks with files", d.Dir, name).
-			fix("look for disk errors, on %s: dmesg | tail", name)
-	case d.Check(space.Amount{Bytes: 1, Inodes: 1}) == nil:
-		return
-	case d.Free.Bytes <= reserve.Bytes:
-		p = j.add("disk-reserve", name, "%d MiB left on the disk of %s, so %s runs no tasks with files", d.Free.Bytes>>20, d.Dir, name).
-			because("hb keeps %d MiB of that disk free as its reserve", reserve.Bytes>>20).
-			fix("free more than %d MiB on that disk", (reserve.Bytes-d.Free.Bytes)>>20+1)
-	default:
-		p = j.add("disk-reserve", name, "%d inodes left on the disk of %s, so %s runs no tasks with files", d.Free.Inodes, d.Dir, name).
-			because("hb keeps %d inodes of that disk free as its reserve", reserve.Inodes).
-			fix("delete more than %d files on that disk", reserve.Inodes-d.Free.Inodes)
-	}
-	// For the data directory, disk-full or member-unfit may have said it already.
-	if holdsData {
-		isFull := j.Machine.Free != nil && *j.Machine.Free < RoomWarn && d.Free.Bytes <= reserve.Bytes
-		p.consequence = isFull || takesNoWrites(j.Status.Unfit)
 	}
 }
 

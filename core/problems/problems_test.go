@@ -80,8 +80,20 @@ var incidents = []struct {
 		f.Status.Uncommitted = 9
 	}},
 	{"disk-reserve", "3072 MiB left on the disk of /data, so a runs no tasks with files", func(f *Facts) { f.addDisk("/data", 3<<30, 1<<20) }},
-	{"disk-reserve", "delete more than 19900 files", func(f *Facts) { f.addDisk("/data", 50<<30, 100) }},
+	{"disk-reserve", "delete about 39900 files", func(f *Facts) { f.addDisk("/data", 50<<30, 100) }},
 	{"", "", func(f *Facts) { f.addDisk("/data", 4<<30+1<<20, 1<<20) }},
+	{"disk-reserve", "has refused the files of a task", func(f *Facts) {
+		f.addDisk("/data", 4<<30+1<<20, 1<<20)
+		f.Machine.Refused = f.Now.Add(-time.Second)
+	}},
+	{"", "", func(f *Facts) {
+		f.addDisk("/data", 4<<30+1<<20, 1<<20)
+		f.Machine.Refused = f.Now.Add(-time.Hour)
+	}},
+	{"", "", func(f *Facts) {
+		f.addDisk("/data", 50<<30, 1<<20)
+		f.Machine.Refused = f.Now
+	}},
 	{"disk-full", "so a runs no tasks with files", func(f *Facts) { f.addDisk("/data", 500<<20, 1<<20) }},
 	{"disk-reserve", "500 MiB left on the disk of /data/work", func(f *Facts) {
 		f.addDisk("/data", 50<<30, 1<<20)

@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/netip"
 	"os"
+	"time"
 
 	"hb/core"
 	"hb/core/bundle"
@@ -37,6 +38,9 @@ func (m *Manager) Prepare(ctx context.Context, a Attempt) error {
 	}
 	if lacksRoom(err) {
 		m.Fetcher.DropRanges() // for the next try
+	}
+	if _, isShort := errors.AsType[*space.Shortage](err); isShort {
+		m.refused.Store(new(time.Now()))
 	}
 	return err
 }

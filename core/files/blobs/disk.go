@@ -39,7 +39,7 @@ var thisDisk = Disk{
 func (s *Store) allocate(file *os.File, size, divisor int64) error {
 	s.allocating.Lock()
 	defer s.allocating.Unlock()
-	if err := s.room(unallocated(file, size), divisor); err != nil || size <= PieceSize {
+	if err := s.roomToWrite(unallocated(file, size), divisor); err != nil || size <= PieceSize {
 		return err
 	}
 	takeBlocks(file, 0, size)

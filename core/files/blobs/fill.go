@@ -31,7 +31,7 @@ func (s *Store) fill(file *os.File, r io.Reader, expected, divisor int64) (sums,
 	defer group.Wait()
 	for n, end := 0, error(nil); end == nil && ctx.Err() == nil; n++ {
 		if n%roomEvery == 0 {
-			if err := s.room(unallocated(file, expected), divisor); err != nil {
+			if err := s.roomToWrite(unallocated(file, expected), divisor); err != nil {
 				return sums{}, err
 			}
 		}

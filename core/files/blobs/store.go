@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -45,6 +46,8 @@ type Store struct {
 	states    map[ID]*copyState
 	large     map[ID]largeBlob
 	dirSynced bool // the name of dir survives a loss of power
+
+	refused atomic.Pointer[time.Time] // see Refused
 
 	allocating sync.Mutex // held from a look at the free space until the blocks are taken
 	indexes    indexes
@@ -207,6 +210,18 @@ func (s *Store) name(id ID, all sums, sums, contents string) error {
 
 // Room returns an error if the disk has no room for so many more bytes.
 func (s *Store) Room(more int64) error { return s.room(more, 1) }
+
+// roomToWrite is like room, for a blob that is refused if there is none.
+func (s *Store) roomToWrite(more, divisor int64) error {
+	err := s.room(more, divisor)
+	if errors.Is(err, core.CodeError(core.CodeBusy)) {
+		s.refused.Store(new(time.Now()))
+	}
+	return err
+}
+
+// Refused returns when the store last had no room for a blob, or nil.
+func (s *Store) Refused() *time.Time { return s.refused.Load() }
 
 func (s *Store) room(more, divisor int64) error {
 	if err := os.MkdirAll(s.dir, 0o700); err != nil {

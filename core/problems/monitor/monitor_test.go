@@ -1,6 +1,7 @@
 package monitor
 
 import (
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -8,6 +9,7 @@ import (
 	"hb/core/api"
 	"hb/core/metric"
 	"hb/core/problems"
+	"hb/core/tasks/workdir"
 )
 
 func TestAProblemIsLoggedWhenItBeginsAndEnds(t *testing.T) {
@@ -80,6 +82,25 @@ func TestAProblemIsNotResolvedByAWorseOne(t *testing.T) {
 		}
 		if string(got) != "pp rr" {
 			t.Errorf("%s, then %s: logged %q, want both resolved only at the end", x[0].Code, x[1].Code, got)
+		}
+	}
+}
+
+func TestAnUnusableDirectoryForTasksIsAProblem(t *testing.T) {
+	for want, create := range map[string]func(dir string) error{
+		"":                     func(dir string) error { return os.Mkdir(dir, 0o700) },
+		"is a link to nothing": func(dir string) error { return os.Symlink(dir+".unmounted", dir) },
+		"cannot be read":       func(dir string) error { return os.Symlink(dir, dir) },
+		"is no directory":      func(dir string) error { return os.WriteFile(dir, nil, 0o600) },
+	} {
+		data := t.TempDir()
+		if err := create(workdir.Dir(data)); err != nil {
+			t.Fatal(err)
+		}
+		f := &problems.Facts{Status: &api.Status{Cluster: api.Cluster{ID: new("1")}}, Machine: problems.Machine{Disks: workDisk(data)}}
+		got := problems.Judge(f).All()
+		if len(got) != min(len(want), 1) || want != "" && !strings.Contains(got[0].What, want) {
+			t.Errorf("got %v, want %q", got, want)
 		}
 	}
 }

@@ -1,6 +1,9 @@
 package monitor
 
 import (
+	"errors"
+	"io/fs"
+	"os"
 	"slices"
 	"sync"
 	"time"
@@ -32,6 +35,8 @@ type Sensors struct {
 	Delays func() (paused, late time.Duration)
 	// ServiceLimits, unless nil, returns the value for problems.Machine.
 	ServiceLimits func() []string
+	// Refused, unless nil, returns the value for problems.Machine.
+	Refused func() time.Time
 
 	mu      sync.Mutex
 	state   problems.Machine
@@ -105,6 +110,9 @@ func (s *Sensors) readFiles() {
 	m := &s.state
 	m.Service, m.ServiceLimits, m.Free = s.Service, limits, nil
 	m.Disks = disks
+	if s.Refused != nil {
+		m.Refused = s.Refused()
+	}
 	m.ConfigPath, m.ConfigFault, m.Reload, m.Restart = drift.Path, drift.Fault, drift.Reload, drift.Restart
 	if err == nil && usage.Total.Bytes > 0 {
 		m.Free = new(uint64(usage.Free.Bytes))
@@ -116,6 +124,18 @@ func (s *Sensors) readFiles() {
 // workDisk returns the disk of the directories of tasks, unless it is that of the data directory.
 func workDisk(dataDir string) []problems.Disk {
 	dir := workdir.Dir(dataDir)
+	if _, err := os.Lstat(dir); err != nil {
+		return nil // the first task with files creates it
+	}
+	info, err := os.Stat(dir)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return []problems.Disk{{Dir: dir, Fault: "is a link to nothing"}}
+	case err != nil:
+		return []problems.Disk{{Dir: dir, Fault: "cannot be read (" + errors.Unwrap(err).Error() + ")"}}
+	case !info.IsDir():
+		return []problems.Disk{{Dir: dir, Fault: "is no directory"}}
+	}
 	usage, err := space.Of(dir)
 	if err != nil || !workdir.IsApart(dataDir) {
 		return nil
