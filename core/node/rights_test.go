@@ -120,7 +120,7 @@ var may = map[string][]core.NodeID{
 var ofFrames = map[string]string{
 	"anybody": "join",
 	"members": "welcome refusal raft pull page propose read_index done output_pull output_chunk echo rows transfer " +
-		"refused running explain runs_ask lease_ask position_ask position mesh_ask mesh watch path_probe key_ask key_given worker_call worker_loads",
+		"refused running explain runs_ask lease_ask position_ask position mesh_ask mesh watch path_probe key_ask key_given worker_call worker_loads warnings",
 	"nobody":  "worker_hello worker_status worker_ask worker_answer", // they pass between workers and members only
 	"leaders": "proposed read_indexed grant kill done_ack explained runs lease_given",
 }
