@@ -384,6 +384,8 @@ func (r *outputReader) deliver(c *wire.OutputChunk) {
 	case c.Error != "": // the attempt is granted, but has not started
 		r.pull, r.due = pausedPull, p.view.Now().Add(pullPause)
 		return
+	case !r.follow && c.CaughtUp && a.Outcome == "": // a task that keeps printing would never let the next pull come back empty
+		r.attempt = len(t.Attempts)
 	case r.follow, len(c.Data) > 0:
 	case r.wasClosed && r.expectsMore(t): // its runner process does not answer
 		r.abandon(a)

@@ -84,5 +84,6 @@ func SpoolChunk(pull *wire.OutputPull, o *wire.RunnerOutput) *wire.OutputChunk {
 	c := &wire.OutputChunk{Id: pull.Id, Fence: pull.Fence, From: pull.From, Data: o.Data, Eof: o.Eof, Error: o.Error, Skipped: o.Skipped, At: o.At}
 	c.More = pull.Ahead > 0 && mayHaveMore(c)
 	c.Continued = pull.Continued
+	c.CaughtUp = o.CaughtUp
 	return c
 }

@@ -20,12 +20,12 @@ func (s *Spool) Read(out *wire.RunnerOutput, q *wire.RunnerRead, quit <-chan str
 		out.Eof = ended
 		return nil
 	}
-	stored, inMemory := s.readOverflow(out, from, int(q.GetMaxBytes()))
-	if inMemory {
-		return nil
+	var err error
+	if stored, inMemory := s.readOverflow(out, from, int(q.GetMaxBytes())); !inMemory {
+		err = readFiles(s.path, out, q, min(size, stored))
+		out.Eof = out.Eof && ended && stored >= size
 	}
-	err := readFiles(s.path, out, q, min(size, stored))
-	out.Eof = out.Eof && ended && stored >= size
+	out.CaughtUp = !ended && from+int64(out.Skipped)+int64(len(out.Data)) >= size
 	return err
 }
 
