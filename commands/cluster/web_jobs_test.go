@@ -51,6 +51,18 @@ func TestAJobsStateComesFromItsProblems(t *testing.T) {
 	b.complaints()
 }
 
+func TestWhatStillRunsIsNotShownAsEnded(t *testing.T) {
+	b := startBrowser(t)
+	c := startDevCluster(t, 1)
+	c.must("1\n2\n", "submit", "--name", "mix", "--parallel", "1", "--each", "-", "--", "sh", "-c", `[ "$0" = 2 ] && exec sleep 600`, "{}")
+	c.must("", "schedule", "add", "slow", "@every 10s", "--", "sleep", "600")
+
+	b.open(openPage(t, c.socket))
+	b.until(row("#tasks", `/^skipped.*slow.*running on web1.*for \d/`))
+	b.visit("member="+c.member("web1").ID, `/running\s+mix.*exit 1 here · in all: 1 of 2 ended, 1 failed\s+for \d/s`)
+	b.complaints()
+}
+
 func TestTasksAreToldApartAndTheirCommandsCanBeCopied(t *testing.T) {
 	b := startBrowser(t)
 	c := startDevCluster(t, 1)

@@ -50,7 +50,8 @@ func (p *source) memberTasks(ctx context.Context, r *http.Request) (any, error) 
 }
 
 // partOn returns the row of a task with the result of its worst element on a machine. For a task that
-// runs on all machines, the row leads to that element.
+// runs on all machines, the row leads to that element. A list that has not ended keeps its status,
+// because the machine may get more of its lines.
 func partOn(machine string, row TaskRow, t *api.Task) TaskRow {
 	worst := slices.IndexFunc(t.Elements, func(e api.Element) bool { return render.Text(e.Node) == machine }) // failures come first
 	if worst < 0 {
@@ -58,8 +59,10 @@ func partOn(machine string, row TaskRow, t *api.Task) TaskRow {
 	}
 	e := t.Elements[worst]
 	row.Part = true
-	row.Status = e.Status
 	row.Exit = e.Exit
+	if t.All || row.Ended != nil {
+		row.Status = e.Status
+	}
 	if t.All {
 		row.ID = fmt.Sprint(t.ID, ".", e.N)
 	}

@@ -119,7 +119,7 @@ export class Feed {
   }
 
   #markLate() {
-    this.fault ??= new Refusal({ message: `no answer has come for ${lateSeconds} s` }, 0)
+    this.fault ??= new Refusal({ message: `no answer has come for ${lateSeconds} s or more` }, 0)
     changed()
   }
 

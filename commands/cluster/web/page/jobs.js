@@ -2,7 +2,7 @@
 
 import { el } from './dom.js'
 import { progressBar, progressWords } from './parts.js'
-import { isOpen, mood } from './tasks.js'
+import { isOpen, mood, timeWords } from './tasks.js'
 import { clock, lasting, many, span, until } from './words.js'
 
 // runWords describes a run that has ended.
@@ -85,7 +85,11 @@ function jobRow(tasks, schedule) {
   const row = { ...lead, key: lead.group }
   if (lead.scheduled || (lead.named && tasks.length > 1)) row.command = lead.job
   if (tasks.length > 1) row.outcome = countWords(tasks)
-  if (schedule?.trouble) return { ...row, ...stateOf(schedule) }
+  if (schedule?.trouble) {
+    // The problem takes the place of the status, so the other cells must say that a run is open.
+    if (isOpen(lead) && tasks.length === 1) row.outcome = [lead.status, lead.node].filter(Boolean).join(' on ')
+    return { ...row, when: timeWords(lead), ...stateOf(schedule) }
+  }
   if (schedule && mood(lead.status) === 'bad') row.mood = ''
   return row
 }

@@ -32,19 +32,21 @@ function outcomeWords(t) {
   return [t.node, exitWords(t.exit)].filter(Boolean).join(' · ')
 }
 
-function timeWords(t) {
+// timeWords says how long a task has been open, or when it has ended.
+export function timeWords(t) {
   if (!t.submitted) return ''
-  return isOpen(t) ? lasting(t.submitted) : ago(t.ended ?? t.submitted)
+  if (isOpen(t)) return lasting(t.submitted)
+  return t.ended ? ago(t.ended) : `begun ${ago(t.submitted)}` // only its part on one machine has ended
 }
 
-// taskRow describes a task. The row of a job brings its own key, link, mood and outcome.
+// taskRow describes a task. The row of a job brings its own key, link, mood, outcome and time.
 export function taskRow(t) {
   const outcome = t.outcome ?? outcomeWords(t)
   return el('li', { key: t.key ?? t.id }, el('a', { href: t.href ?? `#task=${t.id}` },
     el('span', { class: `status ${t.mood ?? mood(t.status)}` }, t.status),
     el('bdi', { class: 'command', title: t.command }, t.command),
     el('span', { class: 'where', title: outcome }, outcome),
-    el('span', { class: 'when' }, timeWords(t))))
+    el('span', { class: 'when' }, t.when ?? timeWords(t))))
 }
 
 // noTasks says that one of the choices has no task whose name contains find.
