@@ -75,7 +75,8 @@ type (
 	SetRoute struct{ To, Via netip.AddrPort }
 
 	// Redial reports that the host at an address answers again. The driver replaces a stream or a
-	// dial to it that waits for a retransmission, before it sends further frames there.
+	// dial to it that waits for a retransmission, before it sends further frames there. It does the
+	// same for the streams that this host relays, and for those that this node relays to it.
 	Redial struct{ To netip.AddrPort }
 
 	// ReturnCall opens a connection to a member that cannot open one, for its call of this number.

@@ -85,6 +85,18 @@ func TestLeadersThatAreUnpluggedInTurnMakeNoOtherUnsteady(t *testing.T) {
 	})
 }
 
+// Each leg of a tunnel backs off like any connection, and must not outlast the outage by as long again.
+func TestAMemberBehindARelayOutlastsShortOutagesOfTheOnlyVoter(t *testing.T) {
+	playScene(t, simtest.Counts{Short: 2, Full: 8, First: 1}, huntSetup{Members: 3, Voters: 1}, func(h *hunt) {
+		h.faults.begin(blow{kind: blowLinkTCP, host: h.follower(1), peer: h.leader}, 140*time.Second)
+		h.wait(5 * time.Second)
+		for range 20 {
+			h.faults.begin(blow{kind: blowUnplug, host: h.leader}, 3500*time.Millisecond)
+			h.wait(6550 * time.Millisecond)
+		}
+	})
+}
+
 // thinLeader has a leader whose link carries only a little more than its clients bring in.
 func thinLeader(loss float64) huntSetup {
 	return huntSetup{Members: 5, Voters: 5, Workers: 2, Conditions: huntConditions{ThinLink: 32_000, Loss: loss}}

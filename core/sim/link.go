@@ -59,10 +59,15 @@ type tunnel struct {
 	moving  bool
 	made    bool
 	stalled moment // since when nothing passes; never: it does
+	// isFirstLegStalled reports that the stall is one which the sender's kernel sees.
+	isFirstLegStalled bool
 	// room is how many more bytes fit into the last segment, which arrived at passed.
 	room   int
 	passed moment
 }
+
+// relaySilence is after how long a silence a relay takes a sender's bytes for the end of an outage.
+const relaySilence = time.Second
 
 // segmentSize is the payload of hb's TCP segments.
 const segmentSize = 1200
@@ -109,6 +114,9 @@ func (n *network) forward(t *tunnel) {
 			return
 		}
 	}
+	if !t.made || n.w.now-t.passed >= relaySilence {
+		n.redialRelayed(via, from)
+	}
 	next := t.pop()
 	t.made = true
 	t.stalled = never
@@ -125,6 +133,7 @@ func (n *network) forward(t *tunnel) {
 // stall tries again later, or gives a tunnel up. The sender's kernel sees only the first leg.
 func (n *network) stall(t *tunnel, firstLeg bool) {
 	t.stalled = min(t.stalled, n.w.now)
+	t.isFirstLegStalled = firstLeg
 	lasted, limit := n.w.now-t.stalled, stallLimit
 	if !t.made {
 		limit = dialLimit
@@ -137,6 +146,31 @@ func (n *network) stall(t *tunnel, firstLeg bool) {
 		t.hosts[0].deliver(t.lives[0], node.Stalled{To: t.hosts[2].addr, Via: t.hosts[1].addr})
 	}
 	n.w.after(backOff(resend, lasted, limit), func() { n.forward(t) })
+}
+
+// redialTunnels ends the tunnels whose leg from one host to another waits for a retransmission.
+func (n *network) redialTunnels(from, to *host) {
+	for _, target := range n.w.hosts {
+		if t := n.tunnels[[3]int{from.i, to.i, target.i}]; t != nil && t.isFirstLegStalled {
+			n.endIfBackingOff(t, from, to)
+		}
+	}
+	n.redialRelayed(from, to)
+}
+
+// redialRelayed ends the tunnels whose leg from a relay to their target waits for a retransmission.
+func (n *network) redialRelayed(via, target *host) {
+	for _, sender := range n.w.hosts {
+		if t := n.tunnels[[3]int{sender.i, via.i, target.i}]; t != nil && !t.isFirstLegStalled {
+			n.endIfBackingOff(t, via, target)
+		}
+	}
+}
+
+func (n *network) endIfBackingOff(t *tunnel, from, to *host) {
+	if t.made && t.stalled != never && n.w.now-t.stalled >= 2*(resend+n.roundTrip(from, to)) {
+		n.closeTunnel(t)
+	}
 }
 
 // closeTunnel ends a tunnel with what is under way in it, and tells its sender.

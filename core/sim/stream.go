@@ -152,6 +152,7 @@ func (n *network) redial(from *host, addr netip.AddrPort) {
 	if to == nil {
 		return
 	}
+	n.redialTunnels(from, to)
 	pair := [2]int{from.i, to.i}
 	if b, is := n.behind[pair]; is {
 		n.behind[pair] = behind{since: b.since}

@@ -82,7 +82,7 @@ func (p *Pool) open(ctx context.Context, s *outbound, to netip.AddrPort, d *dial
 // connect opens a connection to an address, through the pool's relay if it has one.
 func (p *Pool) connect(ctx context.Context, to netip.AddrPort, d *dialer) (net.Conn, error) {
 	if p.via.IsValid() {
-		return p.guard.tunnel(ctx, p.via, to)
+		return p.guard.tunnel(ctx, p.via, to, forStream)
 	}
 	if p.main != nil {
 		return p.connectAside(ctx, to, d)

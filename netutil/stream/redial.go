@@ -1,7 +1,10 @@
 package stream
 
 import (
+	"maps"
+	"net"
 	"net/netip"
+	"slices"
 	"syscall"
 	"time"
 )
@@ -34,6 +37,68 @@ func (p *Pool) Redial(to netip.AddrPort) {
 	case o.redial <- struct{}{}:
 	default:
 	}
+}
+
+// RedialAll calls Redial for each address. It is for a pool whose relay answers again after an outage:
+// all of its streams begin with a connection to that host.
+func (p *Pool) RedialAll() {
+	for _, side := range p.sidePools() {
+		side.RedialAll()
+	}
+	p.mu.Lock()
+	addrs := slices.Collect(maps.Keys(p.peers))
+	p.mu.Unlock()
+	for _, to := range addrs {
+		p.Redial(to)
+	}
+}
+
+// Redial reports that the host at an address answers again after an outage. The relay ends the tunnels
+// to it that carry a stream and are backing off, because their senders cannot see that. It leaves
+// calls alone, which nobody would resume.
+func (r *Relay) Redial(to netip.AddrPort) { r.redial(to.Addr()) }
+
+func (r *Relay) redial(host netip.Addr) {
+	for socket, target := range r.streams.Range {
+		if target.(netip.AddrPort).Addr() != host {
+			continue
+		}
+		tcp := socket.(*net.TCPConn)
+		raw, err := tcp.SyscallConn()
+		if err != nil {
+			continue // it has ended
+		}
+		if info, err := tcpInfo(raw); err == nil && info.Retransmits >= relayRetransmits {
+			abort(tcp)
+		}
+	}
+}
+
+const (
+	// relayRetransmits is after how many timeouts in a row a relay gives a connection up. After one, the
+	// link may only have lost a packet.
+	relayRetransmits = 2
+	// relaySilence is after how long a silence a relay takes a caller's bytes for the end of an outage.
+	relaySilence = time.Second
+)
+
+// A returningConn calls returned when its first bytes arrive, and whenever some end a relaySilence.
+type returningConn struct {
+	net.Conn
+	returned func()
+	heard    time.Time
+}
+
+// Read implements net.Conn.
+func (c *returningConn) Read(b []byte) (int, error) {
+	n, err := c.Conn.Read(b)
+	if n > 0 {
+		if time.Since(c.heard) >= relaySilence {
+			c.returned()
+		}
+		c.heard = time.Now()
+	}
+	return n, err
 }
 
 // backingOff reports whether a retransmission timeout has passed since the last acknowledgement.

@@ -76,6 +76,88 @@ func TestRedialReplacesAStalledStream(t *testing.T) {
 	}
 }
 
+func TestRedialAllReplacesATunnelThatStallsBeforeItsRelay(t *testing.T) {
+	target := newRelaying(t, nil)
+	relay := newRelaying(t, nil, target.at)
+	p, reports := relayedPool(t, nil, relay.at)
+	stalls := make(chan netip.AddrPort, 100)
+	p.OnStall(func(at netip.AddrPort) { stalls <- at })
+	p.Send(target.at, []byte("before"))
+	nettest.Await(t, target.got, "the first frame")
+	p.mu.Lock()
+	socket := p.peers[target.at].socket.Load()
+	p.mu.Unlock()
+	deafen(t, socket) // it misses the relay's acknowledgements
+	p.Send(target.at, []byte("unacknowledged"))
+	nettest.Await(t, target.got, "the second frame")
+	nettest.Await(t, stalls, "a stall")
+	p.RedialAll()
+	p.Send(target.at, []byte("after"))
+	nettest.Await(t, target.got, "the third frame")
+	nettest.Await(t, reports, "the loss")
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if o := p.peers[target.at]; o.givenUp.Load() != socket || o.socket.Load() == socket {
+		t.Error("RedialAll has not replaced the stalled connection")
+	}
+}
+
+func TestARelayEndsAStreamThatStallsBehindIt(t *testing.T) {
+	t.Run("its node has heard the target", func(t *testing.T) {
+		testStallBehindRelay(t, func(relay, target *relaying) { relay.relay.Redial(target.at) })
+	})
+	t.Run("the target's host opens a tunnel", func(t *testing.T) {
+		testStallBehindRelay(t, func(relay, target *relaying) {
+			other, _ := relayedPool(t, nil, relay.at)
+			other.Send(target.at, []byte("other"))
+			nettest.Await(t, target.got, "the frame of the other tunnel")
+		})
+	})
+}
+
+// testStallBehindRelay checks that a relay ends a stalled stream, and only that, when isBack is called.
+func testStallBehindRelay(t *testing.T, isBack func(relay, target *relaying)) {
+	target := newRelaying(t, nil)
+	relay := newRelaying(t, nil, target.at)
+	p, reports := relayedPool(t, nil, relay.at)
+	call, err := (*Guard)(nil).CallVia(t.Context(), relay.at, target.at)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer abort(call)
+	p.Send(target.at, []byte("before"))
+	nettest.Await(t, target.got, "the first frame")
+	var legs []*net.TCPConn
+	for socket := range relay.relay.streams.Range {
+		legs = append(legs, socket.(*net.TCPConn))
+	}
+	if len(legs) != 1 {
+		t.Fatalf("the relay may end %d tunnels, want that of the stream and not that of the call", len(legs))
+	}
+	raw, err := legs[0].SyscallConn()
+	if err != nil {
+		t.Fatal(err)
+	}
+	isBack(relay, target) // nothing has stalled
+	deafen(t, legs[0])
+	p.Send(target.at, []byte("unacknowledged"))
+	nettest.Await(t, target.got, "the second frame")
+	nettest.Eventually(t, "retransmissions", func() bool {
+		info, err := tcpInfo(raw)
+		return err == nil && info.Retransmits >= relayRetransmits
+	})
+	if len(reports) > 0 {
+		t.Fatal("a stream that worked was ended")
+	}
+	isBack(relay, target)
+	nettest.Await(t, reports, "the loss")
+	if legs[0].SetDeadline(time.Time{}) == nil {
+		t.Error("the stalled connection is still open")
+	}
+	p.Send(target.at, []byte("after"))
+	nettest.Await(t, target.got, "the third frame")
+}
+
 func TestRedialKeepsAStreamThatWorks(t *testing.T) {
 	to, got, _ := server(t, "127.0.0.1:0")
 	p, _ := pool(t)

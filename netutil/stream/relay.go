@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"sync"
 	"time"
 )
 
@@ -16,20 +17,23 @@ const (
 	tunnelLimit = 10 * time.Second
 	// lastLeg is the header by which a relay tells the target that the tunnel ends there.
 	lastLeg = "Hb-Last-Leg"
+	// forStream is the header by which a pool tells a relay that it replaces a tunnel that breaks.
+	forStream = "Hb-Stream"
 )
 
 // tunnel opens a connection to the member at to through the member at via. The
-// relay copies bytes; the caller's own handshake with the target follows.
-func (g *Guard) tunnel(ctx context.Context, via, to netip.AddrPort) (net.Conn, error) {
-	conn, err := g.connect(ctx, via, to, false)
+// relay copies bytes; the caller's own handshake with the target follows. Header is forStream or "".
+func (g *Guard) tunnel(ctx context.Context, via, to netip.AddrPort, header string) (net.Conn, error) {
+	conn, err := g.connect(ctx, via, to, header)
 	if err != nil {
 		return nil, &handshakeError{err} // a relay that refuses says nothing of the target's process
 	}
 	return conn, nil
 }
 
-// connect calls the member at next and asks it for a tunnel to target.
-func (g *Guard) connect(ctx context.Context, next, target netip.AddrPort, last bool) (net.Conn, error) {
+// connect calls the member at next and asks it for a tunnel to target. It sets a header to true,
+// unless that is "".
+func (g *Guard) connect(ctx context.Context, next, target netip.AddrPort, header string) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, tunnelLimit)
 	defer cancel()
 	call, err := g.Call(ctx, next)
@@ -38,7 +42,7 @@ func (g *Guard) connect(ctx context.Context, next, target netip.AddrPort, last b
 	}
 	conn := &tunnelConn{call}
 	stop := context.AfterFunc(ctx, func() { abort(conn) })
-	err = requestTunnel(conn, target, last)
+	err = requestTunnel(conn, target, header)
 	if !stop() {
 		err = ctx.Err()
 	}
@@ -49,9 +53,12 @@ func (g *Guard) connect(ctx context.Context, next, target netip.AddrPort, last b
 	return conn, nil
 }
 
-func requestTunnel(conn net.Conn, target netip.AddrPort, last bool) error {
+func requestTunnel(conn net.Conn, target netip.AddrPort, header string) error {
 	host := netip.AddrPortFrom(target.Addr().WithZone(""), target.Port())
-	if _, err := fmt.Fprintf(conn, "CONNECT %v HTTP/1.1\r\nHost: %v\r\n%s: %t\r\n\r\n", host, host, lastLeg, last); err != nil {
+	if header != "" {
+		header += ": true\r\n"
+	}
+	if _, err := fmt.Fprintf(conn, "CONNECT %v HTTP/1.1\r\nHost: %v\r\n%s\r\n", host, host, header); err != nil {
 		return err
 	}
 	// The other side is silent after its response until this side speaks, so the
@@ -68,7 +75,7 @@ func requestTunnel(conn net.Conn, target netip.AddrPort, last bool) error {
 
 // CallVia is Call through the relay at via, with TLS from end to end.
 func (g *Guard) CallVia(ctx context.Context, via, to netip.AddrPort) (net.Conn, error) {
-	conn, err := g.tunnel(ctx, via, to)
+	conn, err := g.tunnel(ctx, via, to, "")
 	if err != nil || g == nil {
 		return conn, err
 	}
@@ -91,6 +98,8 @@ type Relay struct {
 	Ends *Calls
 	// Context ends all tunnels when it is done.
 	Context context.Context
+
+	streams sync.Map // the target of each *net.TCPConn on which a stream is passed on
 }
 
 // EndsTunnel reports whether a request is for a tunnel that ends in this process.
@@ -108,11 +117,15 @@ func (r *Relay) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 			http.Error(w, "no member has this address", http.StatusForbidden)
 			return
 		}
-		if onward, err = r.Guard.connect(req.Context(), target, target, true); err != nil {
+		if onward, err = r.Guard.connect(req.Context(), target, target, lastLeg); err != nil {
 			http.Error(w, err.Error(), http.StatusBadGateway)
 			return
 		}
 		defer abort(onward)
+		if tcp := socketOf(onward); tcp != nil && req.Header.Get(forStream) == "true" {
+			r.streams.Store(tcp, target)
+			defer r.streams.Delete(tcp)
+		}
 	}
 	call, _, err := http.NewResponseController(w).Hijack()
 	if err != nil {
@@ -127,6 +140,11 @@ func (r *Relay) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	}
 	if onward == nil {
 		_ = r.Ends.serve(r.Context, conn, conn, peer{}) // it returns no error
+		return
+	}
+	if caller, err := netip.ParseAddrPort(req.RemoteAddr); err == nil && req.Header.Get(forStream) == "true" {
+		// The caller may be back from an outage that this node has not noticed, for want of traffic of its own.
+		splice(&returningConn{Conn: conn, returned: func() { r.redial(caller.Addr().Unmap()) }}, onward)
 		return
 	}
 	splice(conn, onward)

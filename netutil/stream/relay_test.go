@@ -19,6 +19,7 @@ type relaying struct {
 	guard *Guard
 	calls *Calls
 	peers []netip.AddrPort
+	relay *Relay
 }
 
 func newRelaying(t *testing.T, g *Guard, peers ...netip.AddrPort) *relaying {
@@ -31,6 +32,7 @@ func newRelaying(t *testing.T, g *Guard, peers ...netip.AddrPort) *relaying {
 	relay := &Relay{Guard: g, Ends: ends, Context: ctx, Member: func(_ context.Context, at netip.AddrPort) (netip.AddrPort, bool) {
 		return at, slices.Contains(r.peers, at)
 	}}
+	r.relay = relay
 	server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
 		if req.Method == http.MethodConnect {
 			relay.ServeHTTP(w, req)

@@ -126,7 +126,7 @@ func (p *Pool) connectAside(ctx context.Context, to netip.AddrPort, d *dialer) (
 	if tcp, err := d.dial(brief, to); err == nil {
 		return p.guard.checkCallee(tcp)
 	}
-	return p.guard.connect(ctx, to, to, true)
+	return p.guard.connect(ctx, to, to, lastLeg)
 }
 
 // deliverAside is deliver for a side pool. While it cannot open a stream, the main one has to do.

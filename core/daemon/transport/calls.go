@@ -31,7 +31,7 @@ func (n *Network) ReturnCall(f node.ReturnCall) {
 // serveCalls serves tunnels, dial-back requests and the routes of mux until the node ends.
 func (n *Network) serveCalls(mux *http.ServeMux) {
 	mux.HandleFunc("POST "+dialBackPath, n.serveDialBack)
-	relay := &stream.Relay{Guard: n.guard, Member: n.memberAt, Ends: n.tunnels, Context: n.env.Context}
+	n.relay = &stream.Relay{Guard: n.guard, Member: n.memberAt, Ends: n.tunnels, Context: n.env.Context}
 	server := &http.Server{
 		Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if f := n.checkCaller(r); f != nil {
@@ -39,7 +39,7 @@ func (n *Network) serveCalls(mux *http.ServeMux) {
 				return
 			}
 			if r.Method == http.MethodConnect {
-				relay.ServeHTTP(w, r)
+				n.relay.ServeHTTP(w, r)
 				return
 			}
 			mux.ServeHTTP(w, r)

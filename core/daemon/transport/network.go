@@ -34,6 +34,7 @@ type Network struct {
 	answers *stream.Pool                    // to non-members
 	relayed map[netip.AddrPort]*stream.Pool // by relay
 	routes  *routes
+	relay   *stream.Relay // nil until Start
 	tunnels *stream.Calls // those that end here
 	guard   *stream.Guard // nil without credentials
 	calls   *stream.Calls // for the server that other members call
@@ -55,8 +56,15 @@ func (n *Network) HasBeacons() bool { return n.beacons != nil }
 // Flush sends the frames that SendFrame has queued.
 func (n *Network) Flush() { n.pool.Flush() }
 
-// Redial replaces a stalled stream to a host that answers again.
-func (n *Network) Redial(to netip.AddrPort) { n.pool.Redial(to) }
+// Redial replaces the stalled streams to a host that answers again, and those that it relays. It also
+// ends the stalled streams that this node relays to it.
+func (n *Network) Redial(to netip.AddrPort) {
+	n.pool.Redial(to)
+	n.relay.Redial(to)
+	if relayed := n.relayed[to]; relayed != nil {
+		relayed.RedialAll()
+	}
+}
 
 // Rejections returns how many streams peers have closed right after the handshake.
 func (n *Network) Rejections() uint64 { return n.guard.Rejections() }

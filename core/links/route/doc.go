@@ -38,7 +38,8 @@
 // TCP doubles its timeout with each retransmission, so a stream stays stalled for
 // seconds after its link is back. When a peer with a stalled stream is heard again
 // after a silence, or its probe arrives on the direct link, the machine has the driver
-// dial anew. If a relay answers first all the same, one direct answer is enough to leave it.
+// dial anew, also for the tunnels that have a stalled leg to that peer. If a relay answers first
+// all the same, one direct answer is enough to leave it.
 //
 // # Datagrams
 //
