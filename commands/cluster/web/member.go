@@ -58,9 +58,13 @@ func partOn(machine string, row TaskRow, t *api.Task) TaskRow {
 		return row
 	}
 	e := t.Elements[worst]
+	isOpenList := !t.All && row.Ended == nil
+	if isOpenList && (e.Exit == nil || *e.Exit == 0) {
+		return row // nothing sets this machine apart
+	}
 	row.Part = true
 	row.Exit = e.Exit
-	if t.All || row.Ended != nil {
+	if !isOpenList {
 		row.Status = e.Status
 	}
 	if t.All {
