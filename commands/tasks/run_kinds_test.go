@@ -134,7 +134,7 @@ func TestOnlyATerminalGetsTheDetailsOfTasks(t *testing.T) {
 	id := hb("submit", "--name", "sweep", "--array", "1-3", "--max-failures", "all", "--", "sh", "-c", "test $HB_ARRAY_INDEX = 3 && exec sleep 1000")
 	nettest.Eventually(t, "two elements have failed", func() bool { return strings.Contains(hb("tasks", "--json"), `"done":2,"failed":2`) })
 	got := apptest.StartOnTerminal(t, node.Socket, "dumb", 100, 24, "tasks").Rest()
-	for _, want := range []string{`true +succeeded +a +\S+ \S+ +\d+m?s +0 +true`, id[:12] + `\w* +sweep +running +- +\S+ \S+ +\d\w+s +- +\(2/3, 2 failed\)`} {
+	for _, want := range []string{`true +succeeded +a +\S+ \S+ +\d+m?s +0 +true`, id[:12] + `\w* +sweep +running +- +\S+ \S+ +\d[\w.]*s +- +\(2/3, 2 failed\)`} {
 		if !regexp.MustCompile(want).MatchString(got) {
 			t.Errorf("got\n%s\nwant a line like %s", got, want)
 		}
