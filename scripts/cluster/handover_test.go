@@ -150,7 +150,7 @@ func TestADrainAndAStopWaitForAFetchFromTheWorker(t *testing.T) {
 	l, c := founded(t, 3)
 	member := c.nodes[0]
 	w := c.addWorker(l, "w1", c.workerToken())
-	id := c.script(member, `id=$(hb submit --pool spot --fetch named env -- sh -c 'touch named; head -c 64M /dev/zero >big'); hb task wait $id; echo $id`)
+	id := c.script(member, `id=$(hb submit --pool spot --fetch named env -- sh -c 'touch named; head -c 64M /dev/urandom >big'); hb task wait $id; echo $id`)
 	fetch := c.shell(member, `hb fetch `+id+` big --to -`)
 	pipe, err := fetch.StdoutPipe()
 	if err == nil {
