@@ -77,7 +77,7 @@ hb voters promote or hb voters demote. hb prints the commands that restore these
 settings.
 
 hb refuses a new name that differs only in case from another machine's. To
-replace that machine, give --name with its spelling.
+replace that machine, give --replace, and --name with that machine's exact name.
 
 Unlike hb forget, --replace does not revoke the token with which the old member
 joined. If that token may be in the wrong hands, use hb token revoke.

@@ -68,9 +68,9 @@ Every member also shows what other machines find wrong with themselves, within h
 
 These are the warnings and critical problems under PROBLEMS OF ONE NODE, and also clock, round-trip, pool-share, state-machine and not-kept. In JSON, they have the key "machine".
 
-Another member's problem is a warning, even if it is critical on that member. A worker's problem is a note. The workers of a pool share one line for each code, and a pool has at most eight lines. **hb doctor** shows all of them as notes.
+Another member's problem is a warning, even if it is critical on that member. A worker's problem is a note. The workers of a pool share one line for each code, and a pool has at most eight lines. **hb doctor** shows the problems of all other machines as notes.
 
-The leader passes these problems on, so they are missing while the cluster has no leader. A worker shows only its own. So do the journal and the metrics of every machine, so that one fault raises one alert.
+The leader passes these problems on, so they are missing while the cluster has no leader. A worker shows only its own problems. The journal and the metrics of a machine also leave out what other machines report, so that one fault raises one alert.
 
 `
 

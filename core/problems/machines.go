@@ -14,8 +14,8 @@ import (
 	"hb/core/wire"
 )
 
-// Warnings returns those problems in a node's list that the other members must hear of from this
-// node, because they cannot find them. F has the facts that were judged.
+// Warnings returns the problems in list that only this node can detect, for sending to the leader.
+// The list must be the result of judging f.
 func Warnings(f *Facts, list *api.Problems) (warnings []*wire.Warning) {
 	for i, p := range list.All() {
 		if p.Severity == api.Note || !isOwn(p, f.Status.Name) {
@@ -76,8 +76,8 @@ func UnableTasks(s *api.Status) (n int) {
 	return n
 }
 
-// machines reports the warnings that other machines have found on themselves. This node is of use
-// in spite of them, so that of a member is never critical, and that of a worker is a note.
+// machines adds the problems that other machines have reported. They do not stop this node, so a
+// member's problem becomes a warning, and a worker's problem a note.
 func (j *judge) machines() {
 	if len(j.Shared) == 0 {
 		return
@@ -101,7 +101,7 @@ func (j *judge) machines() {
 	}
 }
 
-// addShared adds a warning that the running machines have, and so many more that have no names here.
+// addShared adds one problem for all machines in running. More counts further machines whose names are unknown.
 func (j *judge) addShared(shared *wire.SharedWarning, running []*api.Member, more int) {
 	w := shared.GetWarning()
 	m := running[0]
@@ -150,7 +150,7 @@ func (j *judge) knows(w *wire.Warning, m *api.Member) bool {
 	})
 }
 
-// alsoOn returns the end of a problem's text that further machines have, too.
+// alsoOn returns a suffix such as " (also on w[2-4])". More counts further machines whose names are unknown.
 func alsoOn(named []*api.Member, more int) string {
 	var names []string
 	for _, m := range named {
@@ -165,7 +165,8 @@ func alsoOn(named []*api.Member, more int) string {
 	return fmt.Sprintf(" (also on %d more, such as %s)", len(names)+more, hostlist.Few(names[:min(len(names), 3)]))
 }
 
-// Health returns a node's health for people, for whom it must not contradict the problems beside it.
+// Health returns the health to display. It is "degraded" instead of "healthy" if list has a critical
+// problem, or a warning about a single member.
 func Health(s *api.Status, list []api.Problem) string {
 	isBad := func(p api.Problem) bool {
 		return p.Severity == api.Critical || p.Severity == api.Warning && KindOf(p.Code).Scope == Local

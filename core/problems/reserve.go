@@ -18,8 +18,8 @@ type Disk struct {
 }
 
 // reserve reports a disk that takes no files of tasks, however small they are. It also reports one
-// that has lately refused files, if less than twice the reserve is free. With more room the task is to
-// blame, and no user is to raise a warning by sending too much.
+// that has lately refused files, if less than twice the reserve is free. With more room it ignores
+// refusals, so that a user cannot raise a warning by sending oversized files.
 func (j *judge) reserve(d Disk, holdsData bool) {
 	name := j.Status.Name
 	reserve := d.Reserve()

@@ -78,7 +78,7 @@ const (
 	// relayRetransmits is after how many timeouts in a row a relay gives a connection up. After one, the
 	// link may only have lost a packet.
 	relayRetransmits = 2
-	// relaySilence is after how long a silence a relay takes a caller's bytes for the end of an outage.
+	// relaySilence is how long a caller must have been silent for its next bytes to end an outage.
 	relaySilence = time.Second
 )
 

@@ -17,7 +17,7 @@ const (
 	tunnelLimit = 10 * time.Second
 	// lastLeg is the header by which a relay tells the target that the tunnel ends there.
 	lastLeg = "Hb-Last-Leg"
-	// forStream is the header by which a pool tells a relay that it replaces a tunnel that breaks.
+	// forStream is the header that marks the tunnel of a pool. A relay may abort it, because the pool dials again.
 	forStream = "Hb-Stream"
 )
 

@@ -9,13 +9,13 @@ import (
 )
 
 const (
-	// runningSearched is among how many running tasks the lists are looked for.
+	// runningSearched is the number of running tasks that are searched for lists.
 	runningSearched = 2000
 	// runningShown, waitingShown and endedShown are how many tasks of each kind are shown.
 	runningShown = 30
 	waitingShown = 5
 	endedShown   = 5
-	// recentSearched is among how many of the newest tasks the waiting and ended ones are looked for.
+	// recentSearched is the number of recent tasks that are searched for waiting and ended ones.
 	recentSearched = 30
 	// linesShown is how many running elements of a list are shown.
 	linesShown = 8

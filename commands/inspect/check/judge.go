@@ -129,8 +129,8 @@ func (s *Result) addNote(p api.Problem) {
 // isOfOther reports whether another machine has found a problem on itself.
 func isOfOther(p api.Problem) bool { return p.Machine != "" }
 
-// warnsOfOther reports whether a problem that another machine has found on itself is a warning. That of
-// a member is, unless the limits accept it there. That of a worker never is.
+// warnsOfOther reports whether a problem that another machine has found on itself is a warning.
+// A member's problem is, unless the limits accept that member's figure. A worker's problem never is.
 func (l Limits) warnsOfOther(p api.Problem) bool {
 	ranges, isSet := l[cmp.Or(problems.KindOf(p.Code).Figure, p.Code)]
 	isAccepted := isSet && ranges.state(*cmp.Or(p.Value, new(1.0))) == OK
